@@ -27,7 +27,7 @@ impl Action for ClearNoSpace {
     fn shown(&self) -> Shown {
         Shown {
             host: None,
-            title: tr!("etcd: clear each NOSPACE alarm, and no other"),
+            title: tr!("etcd: clear the NOSPACE alarms only"),
             commands: "# through the API: Alarm(DEACTIVATE, NOSPACE, ID-OF-THE-MEMBER)".into(),
             short: vec![ShortCommand::anywhere("etcdctl alarm list | grep -v NOSPACE || etcdctl alarm disarm")],
         }
@@ -59,8 +59,8 @@ impl Action for TestWrites {
 
     fn shown(&self) -> Shown {
         let title = match self.watch.as_secs() {
-            0 => tr!("etcd: write through each member"),
-            seconds => tr!("etcd: write through each member, then watch the alarms for {seconds} s", seconds),
+            0 => tr!("etcd: test a write on each member"),
+            seconds => tr!("etcd: test a write on each member, then watch the alarms for {seconds} s", seconds),
         };
         Shown {
             host: None,
@@ -81,7 +81,7 @@ impl Action for TestWrites {
         poll(cx, timer, || async {
             if let Some(alarm) = cx.etcd.look().await?.alarms.first() {
                 return fail(tr!(
-                    "alarm {kind} is on again; stop the client that fills etcd, then run `banister check`",
+                    "alarm {kind} was raised again; stop the client that is filling etcd, then run `banister check`",
                     kind = alarm.kind
                 ));
             }

@@ -80,7 +80,7 @@ pub async fn ask_health(remote: &Reader, client: &TlsClient, via: &HostName, to:
     let path = health.path;
     let status = health.status;
     let failed = clean::line(&health.failed().take(3).collect::<Vec<_>>().join(", "));
-    let why = tr!("{path} answers HTTP {status} {failed}", path, status, failed);
+    let why = tr!("{path} returned HTTP {status} {failed}", path, status, failed);
     Err(Unhealthy { why: why.trim_end().to_owned(), refused: matches!(status, 401 | 403) })
 }
 
@@ -125,7 +125,7 @@ impl ApiserverUpdated {
         let Some(process) = processes.iter().find(|p| p.ports.contains(&port.port)) else {
             return Err(match &processes[..] {
                 [] => trs!("no apiserver process is running").into(),
-                [one] => tr!("process {pid} does not listen on port {port}", pid = one.pid, port = port.port),
+                [one] => tr!("process {pid} is not listening on port {port}", pid = one.pid, port = port.port),
                 [..] => tr!(
                     "none of the {processes} apiserver processes listens on port {port} yet",
                     processes = processes.len(),
@@ -175,7 +175,8 @@ impl Condition for ApiserverUpdated {
             host: Some(self.host.clone()),
             title: tr!("wait for a new, healthy apiserver (at most {seconds} s)", seconds = limit.as_secs()),
             commands: tr!(
-                "# repeat until the process that listens is new and has these flags:\n{flags}\n# then, from {name}, GET https://{node}/readyz with the cluster's CA, and compare the certificate with the file",
+                "# repeat until a new process is listening with these flags:\n{flags}\n# then, from {name}, \
+                 GET https://{node}/readyz with the cluster's CA, and compare the certificate with the file",
                 flags,
                 name = self.host,
                 node = self.port

@@ -167,7 +167,7 @@ impl Action for DeleteBackups {
     async fn run(&self, _: &ActionContext) -> Result<(), ActionError> {
         let Self { old, new, listed_in } = self.clone();
         if backups::list(&listed_in).iter().all(|listed| listed.path != new) {
-            return fail(tr!("{path} is missing, so the old backups stay; run again", path = new.display()));
+            return fail(tr!("{path} is missing, so no old backup was deleted; run again", path = new.display()));
         }
         on_disk(move || old.iter().try_for_each(|path| backups::remove(path, &listed_in))).await
     }

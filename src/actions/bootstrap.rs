@@ -129,7 +129,7 @@ impl Action for WakeKubelet {
 
     fn shown(&self) -> Shown {
         let title = match self.awaited {
-            Awaited::Apiserver => trs!("restart kubelet, unless the apiserver runs"),
+            Awaited::Apiserver => trs!("restart kubelet, unless the apiserver is running"),
             Awaited::Node(_) => trs!("restart kubelet, unless it has registered its node"),
         };
         Shown {

@@ -62,7 +62,7 @@ impl Condition for ApiserverEnded {
 
     fn shown(&self, limit: Duration) -> Shown {
         let seconds = limit.as_secs();
-        let title = tr!("wait until the apiserver on {host} has ended (at most {seconds} s)", host = self.0, seconds);
+        let title = tr!("wait until the apiserver on {host} has exited (at most {seconds} s)", host = self.0, seconds);
         shown(title, String::new())
     }
 
@@ -155,7 +155,7 @@ impl Condition for NodesReady {
         let nodes = self.nodes.len();
         shown(
             tr!("wait until {nodes} nodes are Ready (at most {seconds} s)", nodes, seconds = limit.as_secs()),
-            tr!("# repeat until the API answers and reports {nodes} nodes as Ready", nodes),
+            tr!("# repeat until the API responds and reports {nodes} nodes as Ready", nodes),
         )
     }
 
@@ -240,7 +240,7 @@ impl Condition for MastersUnlisted {
     fn shown(&self, limit: Duration) -> Shown {
         let seconds = limit.as_secs();
         shown(
-            tr!("wait until the Service kubernetes has no removed master (at most {seconds} s)", seconds),
+            tr!("wait until the Service kubernetes no longer lists a removed master (at most {seconds} s)", seconds),
             "kubectl -n default get endpoints kubernetes".into(),
         )
     }
@@ -254,7 +254,7 @@ impl Condition for MastersUnlisted {
         let listed = endpoints["subsets"][0]["addresses"].as_array().into_iter().flatten();
         let addresses = listed.filter_map(|one| one["ip"].as_str()?.parse().ok());
         let old = addresses.filter(|address| self.masters.contains(address));
-        Ok(old.map(|address| tr!("the Service kubernetes still leads to {address}", address)).collect())
+        Ok(old.map(|address| tr!("the Service kubernetes still points to {address}", address)).collect())
     }
 }
 

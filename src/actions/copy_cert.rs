@@ -48,7 +48,7 @@ impl Action for CopyCert {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         if !self.is_verified {
             return fail(tr!(
-                "{source}: {path} was not copied, because it lacks SANs; run again to re-issue it",
+                "{source}: {path} was not copied, because it is missing SANs; run again to re-issue it",
                 source = self.file.from,
                 path = self.file.from_path.display()
             ));

@@ -58,7 +58,7 @@ impl Watched {
             if last.restarter != Restarter::Kubelet {
                 cx.naming(host).observer().show_log(remote.on(host).unit_log(&last.name, 15).await);
             }
-            return tr!("{program} does not start on {host}: {line}", program = last.name, host, line = last.line.text);
+            return tr!("{program} fails to start on {host}: {line}", program = last.name, host, line = last.line.text);
         }
     }
 }

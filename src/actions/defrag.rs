@@ -37,7 +37,7 @@ impl Action for Compact {
     fn shown(&self) -> Shown {
         Shown {
             host: None,
-            title: tr!("etcd: drop the history before revision {revision}", revision = self.0),
+            title: tr!("etcd: compact the history before revision {revision}", revision = self.0),
             commands: format!("etcdctl compact --physical {}   # through the API", self.0),
             short: vec![ShortCommand::anywhere(format!("etcdctl compact --physical {}", self.0))],
         }
@@ -115,7 +115,7 @@ impl DefragmentNext {
                 return Ok(Some((next, seen)));
             }
             hand_over(cx, &seen, member_of(&seen, next)?).await?;
-            timer.pause(cx, &tr!("moving the leader away from {name}", name = next.name)).await?;
+            timer.pause(cx, &tr!("transferring leadership away from {name}", name = next.name)).await?;
         }
     }
 }
@@ -132,7 +132,7 @@ impl Action for DefragmentNext {
             "etcdctl --endpoints NEXT-MEMBER defrag".into(),
         ];
         let title = tr!(
-            "etcd: defragment member {number} of {all}, and wait until it serves",
+            "etcd: defragment member {number} of {all}, and wait until it responds",
             number = self.number,
             all = self.candidates.len()
         );
@@ -142,7 +142,7 @@ impl Action for DefragmentNext {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let Some((next, seen)) = self.choose(cx).await? else { return Ok(()) };
         if let Some(alarm) = seen.alarms.iter().find(|alarm| !alarm.is_no_space()) {
-            return fail(tr!("alarm {kind} is on", kind = alarm.kind));
+            return fail(tr!("alarm {kind} is active", kind = alarm.kind));
         }
         let member = member_of(&seen, next)?;
         cx.lock.still().await?;

@@ -96,14 +96,14 @@ impl Action for BeginDetours {
     }
 
     fn shown(&self) -> Shown {
-        shown(trs!("lead new requests to the other apiservers"), &self.0, |detour| &detour.begin)
+        shown(trs!("route new requests to the other apiservers"), &self.0, |detour| &detour.begin)
     }
 
     /// A balancer that fails must not prevent a repair of the apiserver.
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         for detour in &self.0 {
             match run_op(cx, &detour.host(), &detour.begin.clone().into()).await {
-                Err(ActionError::Remote(why)) => cx.say(tr!("requests can fail during the restart: {why}", why)),
+                Err(ActionError::Remote(why)) => cx.say(tr!("requests may fail during the restart: {why}", why)),
                 result => result?,
             }
         }
@@ -117,7 +117,7 @@ impl Action for EndDetours {
     }
 
     fn shown(&self) -> Shown {
-        shown(trs!("lead requests to all apiservers again"), &self.0, |detour| &detour.end)
+        shown(trs!("route requests to all apiservers again"), &self.0, |detour| &detour.end)
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

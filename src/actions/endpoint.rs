@@ -44,11 +44,12 @@ impl TestEndpoint {
         let endpoint = &self.endpoint;
         let all = served_to(remote, host, client, endpoint).await?;
         if all.is_empty() {
-            return fail(tr!("from {host}, {endpoint} leads to no apiserver of this cluster", host, endpoint));
+            return fail(tr!("from {host}, {endpoint} does not reach any apiserver of this cluster", host, endpoint));
         }
         match all.iter().find(|(_, served)| !served.problems.is_empty()) {
             Some((address, served)) => fail(tr!(
-                "from {host}, {endpoint} leads to {address}, which kubelet would reject ({why}); let it lead only to masters that work",
+                "from {host}, {endpoint} points to {address}, which kubelet would reject ({why}); point it to \
+                 healthy masters only",
                 host,
                 endpoint,
                 address,

@@ -95,7 +95,7 @@ fn everyone_can_write(host: &HostName, path: &Path) -> Finding {
     let path = path.display();
     Finding::block(
         Some(host),
-        tr!("everyone can write {path} on {host}", path, host),
+        tr!("{path} on {host} is world-writable", path, host),
         trs!("any local user could change it and become root"),
         tr!("check its content, run `chmod o-w {path}` on {host}, then run again", path, host),
     )

@@ -132,7 +132,7 @@ impl Action for MemberPromote {
             }
             // Before 3.4.24 and 3.5.7, etcd also promotes a learner that never started. That voter would be down.
             if !member.started() || !member.healthy() {
-                let why = tr!("the learner does not answer ({why}); check its journal", why = member.why_unhealthy());
+                let why = tr!("the learner does not respond ({why}); check its journal", why = member.why_unhealthy());
                 return Err(failed(&self.host, why));
             }
             match cx.etcd.promote(member.id).await {
@@ -202,7 +202,7 @@ impl MemberInSync {
         if !member.started() {
             return Err(trs!("has not joined yet").into());
         }
-        let status = member.status.as_ref().map_err(|e| tr!("does not answer yet: {e}", e))?;
+        let status = member.status.as_ref().map_err(|e| tr!("is not responding yet: {e}", e))?;
         if !member.healthy() {
             return Err(member.why_unhealthy());
         }

@@ -16,7 +16,7 @@ pub async fn ask(remote: &Reader, client: &TlsClient, from: &Node, to: &Node, po
     let stream = remote.dial(&from.name, target).await.map_err(|e| e.to_string())?;
     match client.https_get(stream, target, "/version").await {
         Ok((200, _)) => Ok(()),
-        Ok((status, _)) => Err(tr!("answered with HTTP status {status}", status)),
+        Ok((status, _)) => Err(tr!("returned HTTP status {status}", status)),
         Err(e) => Err(e.to_string()),
     }
 }

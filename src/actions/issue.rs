@@ -104,10 +104,14 @@ impl Action for IssueCert {
                 names,
                 mode = format_args!("{:04o}", self.mode),
                 owner = self.owner,
-                backup = self.backup.as_ref().map(|b| tr!("; backup: {path}", path = b.display())).unwrap_or_default()
+                backup = self
+                    .backup
+                    .as_ref()
+                    .map(|b| tr!("; rollback copy: {path}", path = b.display()))
+                    .unwrap_or_default()
             ) + &self
                 .common_name()
-                .map(|name| tr!("\n#   but the subject gets CN={name}", name))
+                .map(|name| tr!("\n#   but change the subject to CN={name}", name))
                 .unwrap_or_default(),
             short: vec![ShortCommand::on(&self.host, self.short())],
         }

@@ -117,8 +117,9 @@ impl Action for IssueKubeletCert {
             now: jiff::Timestamp::now().as_second(),
         })
         .map_err(|e| failed(e.to_string()))?;
-        let unusual =
-            || failed(tr!("its certificate and key are in a form that banister cannot edit; write this file by hand"));
+        let unusual = || {
+            failed(tr!("its certificate and key are in a format that banister cannot edit; update this file manually"))
+        };
         for ((path, backup), content) in
             self.files().zip(self.contents(&client).ok_or_else(unusual)?).collect::<Vec<_>>()
         {

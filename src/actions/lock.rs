@@ -286,7 +286,8 @@ where
 fn refused(host: &HostName, lock: &Lock) -> ActionError {
     ActionError::Lock(if lock.stale() {
         tr!(
-            "another run holds the cluster lock: {lock} (on {host}); the lock has expired: make sure that run has ended, then take over the lock on the screen or with --take-over-lock",
+            "another run holds the cluster lock: {lock} (on {host}); the lock has expired: make sure that \
+             run has ended, then take over the lock in the terminal UI or with --take-over-lock",
             lock,
             host
         )

@@ -175,7 +175,7 @@ impl UpdateProxy {
             Ok(Check::unless(missing.map(|missing| format!("{host}: {missing}"))))
         })
         .await?;
-        cx.say(tr!("{host}: proxy uses the new file, API answers through it", host));
+        cx.say(tr!("{host}: the proxy uses the new file, and the API is reachable through it", host));
         Ok(())
     }
 

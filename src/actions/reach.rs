@@ -100,7 +100,7 @@ impl Tried {
             other => other.to_string(),
         };
         let Way { from, node } = &self.way;
-        Some(tr!("the apiserver on {host} does not reach the kubelet of {node}: {why}", host = from, node, why))
+        Some(tr!("the apiserver on {host} cannot reach the kubelet of {node}: {why}", host = from, node, why))
     }
 }
 

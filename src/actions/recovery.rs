@@ -89,7 +89,7 @@ impl Action for AwaitRecovery {
             tokio::time::sleep(Duration::from_secs(2)).await;
             let checked = Box::pin(check(&self.cluster, &cx.reader())).await;
             let Some(left) = problems(&checked).into_iter().find(|one| may_pass(one)).map(Finding::headline) else {
-                break tr!("no component is still starting");
+                break tr!("all components have finished starting");
             };
             let mut outages = checked.observed.hosts.iter().flat_map(|host| &host.seen).flat_map(|seen| &seen.outages);
             let backs_off =

@@ -246,7 +246,8 @@ impl PerHost for RestartIdle {
     fn shown(batch: &[Self]) -> Shown {
         let commands: Vec<_> = batch.iter().map(|Self(one)| format!("{}  # {}", one.op.script(), one.host)).collect();
         let name = batch.first().map_or("", |Self(one)| one.program.name());
-        let title = tr!("restart {name} on {n} hosts in parallel, because it has lost the API", name, n = batch.len());
+        let title =
+            tr!("restart {name} on {n} hosts in parallel, because it cannot reach the API", name, n = batch.len());
         Shown {
             host: None,
             title,

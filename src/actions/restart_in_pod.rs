@@ -64,12 +64,7 @@ impl RestartInPod {
             }
         }
         let PodContainer { pod, name, .. } = &self.container;
-        Ok(Check::NotYet(tr!(
-            "{host}: pod {pod} has no new container {name} that keeps running",
-            host = self.host,
-            pod,
-            name
-        )))
+        Ok(Check::NotYet(tr!("{host}: pod {pod} has no new, stable container {name}", host = self.host, pod, name)))
     }
 }
 

@@ -65,7 +65,7 @@ pub(super) fn scripts_of_hosts<'a>(scripts: impl Iterator<Item = (&'a HostName, 
             whole.push((host, script));
             continue;
         };
-        lines.push(tr!("# {host}: as on {first}", host, first));
+        lines.push(tr!("# {host}: same as on {first}", host, first));
         for (number, (line, usual)) in (1..).zip(script.lines().zip(model.lines())) {
             if line != usual {
                 lines.push(tr!("#   but line {number} is: {line}", number, line));

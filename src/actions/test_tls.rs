@@ -90,7 +90,7 @@ impl RunTlsTest {
             let name = &self.new_master.name;
             Ok(match handshake::ask(&remote, &own, &self.new_master, &self.new_master, ports.etcd_peer).await {
                 Ok(()) => Check::Done(()),
-                Err(why) => Check::NotYet(tr!("the temporary etcd on {name} does not answer yet: {why}", name, why)),
+                Err(why) => Check::NotYet(tr!("the temporary etcd on {name} is not responding yet: {why}", name, why)),
             })
         })
         .await?;

@@ -58,8 +58,8 @@ impl AddressesServed {
             let to = Target { address: *address, port: route.port };
             let answer =
                 ready(remote, &self.client.clone().with_deadline(ANSWERS).with_name(&route.name), &self.via, to).await;
-            answer.map_err(|why| tr!("the API does not answer at {to}: {why}", to, why))?;
-            results.push(tr!("the API answers at {to}", to));
+            answer.map_err(|why| tr!("the API does not respond at {to}: {why}", to, why))?;
+            results.push(tr!("the API responds at {to}", to));
         }
         Ok(results)
     }
@@ -125,7 +125,8 @@ impl Action for Trial {
         cx.say(&why);
         run_op(cx, &self.host, &self.reverse.clone().into()).await?;
         fail(tr!(
-            "{why}, so this was reversed ({action}); check the logs of keepalived or kube-vip, and that firewalls allow VRRP",
+            "{why}, so the change was rolled back ({action}); check the logs of keepalived or kube-vip, \
+             and that firewalls allow VRRP",
             why,
             action = self.reverse.summary()
         ))
@@ -145,7 +146,7 @@ impl Condition for ProxyServes {
 
     fn shown(&self, limit: Duration) -> Shown {
         let title =
-            tr!("wait until the API answers at {to} (at most {seconds} s)", to = self.to, seconds = limit.as_secs());
+            tr!("wait until the API responds at {to} (at most {seconds} s)", to = self.to, seconds = limit.as_secs());
         Shown { host: Some(self.host.clone()), title, commands: String::new(), short: Vec::new() }
     }
 
@@ -157,6 +158,6 @@ impl Condition for ProxyServes {
             self.to,
         )
         .await;
-        Ok(Vec::from_iter(answer.err().map(|why| tr!("the API does not answer at {to}: {why}", to = self.to, why))))
+        Ok(Vec::from_iter(answer.err().map(|why| tr!("the API does not respond at {to}: {why}", to = self.to, why))))
     }
 }

@@ -154,7 +154,7 @@ pub async fn wait_until_idle(cx: &ActionContext, host: &HostName) -> Result<(), 
         match cx.reader().on(host).need_idle().await {
             Ok(()) => Ok(Check::Done(())),
             Err(RemoteError::Busy { running, .. }) => {
-                Ok(Check::NotYet(tr!("{host}: waiting for \"{action}\" to end", host, action = running)))
+                Ok(Check::NotYet(tr!("{host}: waiting for \"{action}\" to finish", host, action = running)))
             }
             Err(e) => Err(e.into()),
         }

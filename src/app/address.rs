@@ -55,7 +55,11 @@ pub(super) fn save(cluster: &Cluster, to: &Path, console: &Console) -> Result<()
     if let Some(hosts) = unconfirmed_masters(cluster) {
         eprintln!(
             "{}",
-            tr!("[check] etcd does not confirm these masters: {hosts}; delete wrong ones from the file", hosts)
+            tr!(
+                "[check] these masters could not be confirmed through etcd: {hosts}; delete any incorrect \
+                 entries from the file",
+                hosts
+            )
         );
     }
     Ok(())
@@ -91,7 +95,7 @@ pub(super) fn place(argument: PathBuf) -> Place {
 /// Reads the cluster for its view. The first visit saves a cluster file, and later ones use it.
 pub(super) async fn visit(address: &str, asker: Arc<dyn Asker>) -> Result<Visit, String> {
     let (first, ssh) =
-        parse(address).ok_or_else(|| tr!("{address} is not an address; write it like root@10.0.0.11", address))?;
+        parse(address).ok_or_else(|| tr!("{address} is not an address; use the format root@10.0.0.11", address))?;
     let Discovered { cluster, findings, .. } = read(first, ssh, asker, drop).await?;
     let mut notes: Vec<_> = findings.iter().map(|finding| format!("{}. {}", finding.headline(), finding.fix)).collect();
     let saved = find_saved(&cluster, &[]).map_or_else(|| save_new(&cluster), Ok);
@@ -129,7 +133,10 @@ pub(super) fn save_new(cluster: &Cluster) -> Result<Cluster, String> {
 pub(super) fn draft(cluster: &Cluster) -> Result<Cluster, String> {
     // Each host in a cluster file counts as confirmed, so a master must not get into one unnoticed.
     if let Some(hosts) = unconfirmed_masters(cluster) {
-        return Err(tr!("the cluster is not saved, because etcd does not confirm these masters: {hosts}", hosts));
+        return Err(tr!(
+            "the cluster was not saved, because these masters could not be confirmed through etcd: {hosts}",
+            hosts
+        ));
     }
     let name = cluster.name.replace(':', "-");
     let path = |end: &str| paths::config().join(format!("cluster-{name}{end}.yaml"));
@@ -171,7 +178,7 @@ async fn read(
                 return Ok(found);
             }
             Err(NotDiscovered::Worker { host, masters, .. }) if !seen_worker && !masters.is_empty() => {
-                progress(tr!("[check] {host} is a worker; its API leads to a master", host));
+                progress(tr!("[check] {host} is a worker; found a master through its API endpoint", host));
                 seen_worker = true;
                 hosts.extend(masters.into_iter().map(|address| node(&address.to_string())));
             }
@@ -195,12 +202,12 @@ async fn follow_alias(session: &Session, cluster: &mut Cluster, start: &Cluster)
         resolved.map(|at| at.ip()).partition(|ip| cluster.hosts().any(|node| node.address == *ip));
     (!known.is_empty() && !strange.is_empty()).then(|| {
         let strange = strange.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        let what = tr!("{host} also leads to hosts outside of this cluster: {strange}", host, strange);
-        let why = trs!("They can belong to another cluster, and the next login can reach it.");
+        let what = tr!("{host} also points to hosts outside this cluster: {strange}", host, strange);
+        let why = trs!("They may belong to a different cluster, so the next login could reach the wrong cluster.");
         Finding {
             severity: Severity::Warn,
             code: Code::ClusterLayout,
-            ..Finding::block(None, what, why, trs!("Give the address of one master instead."))
+            ..Finding::block(None, what, why, trs!("Specify the address of a single master instead."))
         }
     })
 }

@@ -51,7 +51,7 @@ fn targets(levels: &str) -> Result<Targets, String> {
     let ours: Vec<_> = asked.into_iter().filter(|(target, _)| target.starts_with("banister")).collect();
     if ours.is_empty() {
         return Err(tr!(
-            "{variable}={levels} cannot be parsed; write a level, such as debug or trace",
+            "{variable}={levels} cannot be parsed; use a log level, such as debug or trace",
             variable = VARIABLE,
             levels
         ));

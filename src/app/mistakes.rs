@@ -73,7 +73,8 @@ fn similar_cluster(name: &str) -> Option<String> {
 
 fn needs_file(address: &str) -> String {
     let problem = tr!(
-        "this command needs a cluster file, and {address} is not one. If it is a master's address, name the change instead, or save a file to edit:",
+        "this command needs a cluster file, and {address} is not one. If it is a master's address, \
+         specify the change on the command line, or save a cluster file to edit:",
         address
     );
     let address = shell_words::quote(address);

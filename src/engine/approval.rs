@@ -71,7 +71,7 @@ pub enum PairingError {
     /// The check letters at the end of the line don't match.
     #[error(
         "{}",
-        trs!("a character of the line is wrong; compare it with `banister approve` and type it again")
+        trs!("the line contains a typo; compare it with `banister approve` and type it again")
     )]
     Check,
 }

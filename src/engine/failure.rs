@@ -37,7 +37,7 @@ pub(super) fn failure(
         trs!("This step stopped halfway. A retry checks the hosts first, then continues.").to_owned()
     };
     if let Some(why) = against {
-        left = format!("{left} {}", tr!("It cannot be undone now: {why}", why));
+        left = format!("{left} {}", tr!("It cannot be rolled back now: {why}", why));
     } else if let Some(advice) = texts::text(step.about().kind).after_failure.as_ref().filter(|_| !undo.is_empty()) {
         left = format!("{left} {advice}");
     }
@@ -99,7 +99,7 @@ impl Stuck {
         if self.left.is_empty() || error.forbids_changes() {
             return Some((doing, error));
         }
-        let why = tr!("{error}; not undone: {left}", error, left = self.left.join(", "));
+        let why = tr!("{error}; not rolled back: {left}", error, left = self.left.join(", "));
         Some((doing, ActionError::NotVerified(why)))
     }
 }

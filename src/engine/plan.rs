@@ -170,7 +170,7 @@ impl Plan {
             .get(..UNDO_IN_FULL)
             .and_then(|full| full.iter().find(|one| one.commands == shown.commands));
         if let Some(first) = model.and_then(|model| model.host.as_ref()) {
-            shown.commands = tr!("# {host}: as on {first}", host = undo.host(), first);
+            shown.commands = tr!("# {host}: same as on {first}", host = undo.host(), first);
         }
         self.view.undo.actions.push(shown);
         self.undo.push(undo);
@@ -195,7 +195,7 @@ impl Plan {
 
     /// Tells the operator that an undo of this plan would change nothing, and why.
     pub fn show_no_undo(&mut self, why: &str) {
-        let until = trs!("nothing to undo").into();
+        let until = trs!("nothing to roll back").into();
         self.view.undo = UndoCard { actions: Vec::new(), short: why.into(), until, cost: why.into() };
     }
 

@@ -167,7 +167,7 @@ impl Report {
             if std::mem::replace(&mut stamp, &run.stamp) != run.stamp {
                 out += if out.ends_with("\n\n") { "" } else { "\n---\n\n" };
                 out += &tr!(
-                    "Backups on the hosts: {stamp} in the backup directory. On this machine: {backups}.",
+                    "Rollback copies on the hosts: {stamp} in the backup directory. On this machine: {backups}.",
                     stamp = code(stamp),
                     backups = code(&self.backups)
                 );
@@ -175,9 +175,9 @@ impl Report {
             }
             run.markdown(&mut out);
         }
-        out += trs!("\n## Steps that you can still undo\n\n");
+        out += trs!("\n## Steps that you can still roll back\n\n");
         if self.undo.is_empty() {
-            out += trs!("None: no step was started, or all were undone.\n");
+            out += trs!("None: no step was started, or all were rolled back.\n");
         }
         for (step, actions) in &self.undo {
             let _ = writeln!(out, "- {}", text(step));
@@ -255,7 +255,7 @@ impl StepDone {
         );
         out.push('\n');
         if let Some(error) = &self.error {
-            let back = if self.undone { trs!(" It was undone.") } else { "" };
+            let back = if self.undone { trs!(" It was rolled back.") } else { "" };
             let _ = writeln!(out, "{}", tr!("**Failed:** {error}.{back}\n", error = text(error), back));
         }
         for act in &self.actions {

@@ -241,10 +241,11 @@ impl UndoStep {
             seen.and_then(|s| s.members.iter().find(|m| m.status.is_ok() && !removed.contains(&m.name.as_str())));
         Finding::block(
             None,
-            tr!("etcd has no quorum until etcd on {host} runs", host = names),
-            trs!("without quorum, a member cannot be removed, so nothing was undone"),
+            tr!("etcd has no quorum until etcd on {host} is running", host = names),
+            trs!("a member cannot be removed without quorum, so nothing was rolled back"),
             tr!(
-                "fix etcd on {host} (check its journal), then run again; if {host} is lost for good, `banister restore` uses the data of {existing}",
+                "fix etcd on {host} (check its journal), then run again; if {host} is permanently lost, \
+                 `banister restore` uses the data on {existing}",
                 host = names,
                 existing = left.map_or(trs!("an existing master"), |m| m.name.as_str())
             ),
@@ -383,7 +384,7 @@ fn spare(seen: &Membership, removed: &[&str], hosts: &[HostName]) -> Option<Find
     Some(Finding::block(
         None,
         tr!("only {healthy} of the {all} remaining voters are healthy (unhealthy: {down})", healthy, all, down),
-        trs!("if another voter fails during the undo, etcd loses quorum"),
+        trs!("if another voter fails during the rollback, etcd loses quorum"),
         tr!("fix {member} first (check its journal), then run again", member = down),
     ))
 }

@@ -1,6 +1,6 @@
 //! Simulated cluster for `banister practice`: [`Practice`] implements [`crate::remote::Remote`] with hosts in memory.
 //! Each open port is a real TLS server that uses the certificates in the files of its host, so TLS errors are real.
-//! Scenarios are in `assets/practice/*.yaml`; `docs/simulation.md` lists the differences from real hosts.
+//! Scenarios are in `assets/practice/*.yaml`; `tests/simulation.md` lists the differences from real hosts.
 
 pub mod attempts;
 pub mod balancers;

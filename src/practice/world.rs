@@ -200,7 +200,7 @@ impl Shared {
         let failed = |why: &str| RemoteError::Dial {
             host: via.clone(),
             target: to.to_string(),
-            why: tr!("{why}; check that a program listens on this port and that no firewall blocks it", why),
+            why: tr!("{why}; check that a process is listening on this port and that no firewall blocks it", why),
         };
         let balanced = balancers::servers(&mut self.lock_to_read(), SocketAddr::new(to.address, to.port));
         if let Some((host, servers)) = balanced {

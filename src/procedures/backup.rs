@@ -59,7 +59,7 @@ impl BackUp {
         match own.first().filter(|_| !is_busy).map(|finding| finding.code) {
             Some(Code::BackupNone) => Verdict::Recommended { note: tr!("no backup on this machine"), next },
             Some(Code::BackupHistory) | None => Verdict::Possible { note: tr!("saves a backup on this machine"), next },
-            Some(_) => Verdict::Recommended { note: tr!("the newest one is too old"), next },
+            Some(_) => Verdict::Recommended { note: tr!("the last backup is too old"), next },
         }
     }
 }
@@ -109,6 +109,6 @@ impl Procedure for BackUp {
     }
 
     fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        vec![tr!("Copy the backup to another site, and let cron run `banister backup` every day.")]
+        vec![tr!("Copy the backup off-site, and schedule a daily `banister backup` with cron.")]
     }
 }

@@ -96,7 +96,7 @@ impl Procedure for Defrag {
 
 impl Defrag {
     fn verdict(self, now: &Situation) -> Verdict {
-        let Ok(seen) = &now.observed.etcd else { return Verdict::No(tr!("etcd does not answer")) };
+        let Ok(seen) = &now.observed.etcd else { return Verdict::No(tr!("etcd does not respond")) };
         if let Some(blocker) = blockers::of_members(seen).into_iter().next() {
             return Verdict::Blocked(Box::new(blocker));
         }
@@ -104,7 +104,7 @@ impl Defrag {
         let note = if !seen.alarms.is_empty() {
             tr!("etcd refuses writes")
         } else if due.iter().any(Database::is_fragmented) {
-            tr!("over half of the file is free")
+            tr!("over 50 % can be reclaimed")
         } else if let Some(percent) = due.iter().filter_map(Database::percent).max() {
             tr!("{percent} % of the quota", percent)
         } else {

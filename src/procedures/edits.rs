@@ -46,7 +46,7 @@ pub(super) fn replace(now: &Situation) -> Verdict {
 
 pub(super) fn add(now: &Situation) -> Verdict {
     now.blocked_by_dead().or_else(|| now.blocked(&Masters)).unwrap_or_else(|| Verdict::Possible {
-        note: tr!("asks for their names and addresses"),
+        note: tr!("you enter their names and addresses"),
         next: Next::new_masters(Edit::default()),
     })
 }
@@ -63,9 +63,9 @@ pub(super) fn remove(now: &Situation) -> Verdict {
     }
     let masters = &now.cluster.masters.keep;
     if masters.len() < 2 {
-        return Verdict::No(tr!("blocked: it is the only one; add another first"));
+        return Verdict::No(tr!("blocked: add a second master first"));
     }
-    Verdict::Possible { note: tr!("asks which one"), next: ask_host(masters, removing) }
+    Verdict::Possible { note: tr!("you choose which one"), next: ask_host(masters, removing) }
 }
 
 /// What the operator does with a master.
@@ -96,7 +96,7 @@ fn with_ways(now: &Situation, old: &Node, change: Change) -> Next {
         let endpoint = now.observed.endpoints.configured().is_none().then(|| lost.endpoint.clone());
         ways.push(Way {
             title: trs!("Same address"),
-            note: tr!("an empty machine has {address} now; the workers stay as they are", address = lost.address),
+            note: tr!("a fresh host now has {address}; the workers need no changes", address = lost.address),
             next: Next::Ask {
                 form: Form::NewMasters(Edit { endpoint, ..edit.clone() }),
                 proposal: format!("{} {}", old.name.plain(), lost.address),
@@ -110,7 +110,7 @@ fn with_ways(now: &Situation, old: &Node, change: Change) -> Next {
         next: Next::Ask { form: Form::Endpoint { edit, is_replacement }, proposal },
     });
     if lost.endpoint.address().is_none() {
-        let note = tr!("you let {name} lead to another master; then this checks again", name = lost.endpoint.host);
+        let note = tr!("point {name} to a different master, then check again here", name = lost.endpoint.host);
         ways.push(Way { title: trs!("Same name"), note, next: Next::CheckAgain });
     }
     Next::AskWay(ways)
@@ -127,7 +127,7 @@ fn cannot_remove(now: &Situation) -> Option<Verdict> {
         return Some(Verdict::No(tr!("blocked: etcd has no quorum; fix that first")));
     }
     let is_known = can_change_members(now.cluster.usual_layout());
-    (!is_known).then(|| Verdict::No(tr!("not possible here: use your cluster's installer")))
+    (!is_known).then(|| Verdict::No(tr!("not supported: use your cluster's installer")))
 }
 
 fn ask_host<'a>(nodes: impl IntoIterator<Item = &'a Node>, next: impl Fn(&Node) -> Next) -> Next {

@@ -74,7 +74,7 @@ impl Runs {
             Some(then) => then.difference(now),
             None if backups.contains(&self.backup_name) => None,
             None => Some(tr!(
-                "the run log names no cluster, and no master here has its backup {name}",
+                "the run log does not identify its cluster, and no master here has its rollback copies {name}",
                 name = self.backup_name
             )),
         }

@@ -199,7 +199,7 @@ impl Procedure for Masters {
 
     fn afterwards(&self, cluster: &Cluster, changed: &dyn Fn(&Node) -> bool) -> Vec<String> {
         let gone = cluster.removed_hosts().filter(|node| changed(node) && cluster.rejoins(node).is_none());
-        gone.map(|node| tr!("Wipe {host} before you use it again: it has the cluster's keys.", host = node.name))
+        gone.map(|node| tr!("Wipe {host} before you reuse it: it still holds the cluster's keys.", host = node.name))
             .collect()
     }
 }

@@ -128,11 +128,11 @@ impl Form {
         match self {
             Self::NewMasters(edit) => Edit::adding(typed, None)
                 .map(|new| Next::edited(Edit { add: new.add, ..edit.clone() }))
-                .ok_or_else(|| tr!("Write a short name and an IP address, such as: master04 10.0.0.14")),
+                .ok_or_else(|| tr!("Enter a short name and an IP address, such as: master04 10.0.0.14")),
             Self::Endpoint { edit, is_replacement } => edit
                 .with_endpoint(typed)
                 .map(if *is_replacement { Next::new_masters } else { Next::edited })
-                .ok_or_else(|| tr!("Write a DNS name or an IP address with a port, such as: api.example.com:6443")),
+                .ok_or_else(|| tr!("Enter a DNS name or an IP address with a port, such as: api.example.com:6443")),
         }
     }
 }

@@ -142,7 +142,7 @@ impl Renew {
         let is_lost =
             now.observed.findings.iter().flat_map(Finding::with_causes).any(|f| f.code == Code::CertOfKubeletLost);
         match days {
-            0.. if is_lost => Verdict::Recommended { note: tr!("a kubelet has none"), next: Next::plan(self) },
+            0.. if is_lost => Verdict::Recommended { note: tr!("one is missing on a kubelet"), next: Next::plan(self) },
             ..0 => Verdict::Recommended { note: tr!("some have expired"), next: Next::plan(self) },
             0..SOON_DAYS => Verdict::Recommended { note: tr!("{days} days left", days), next: Next::plan(self) },
             _ => Verdict::Possible {

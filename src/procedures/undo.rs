@@ -54,15 +54,15 @@ impl Procedure for Undo {
         cx.observed.last_restore.as_ref().filter(|last| last.has_api && last.name.to_string() == cx.backup_name)?;
         Some(Finding::block(
             None,
-            trs!("the API has started on the restored data, so an undo would lose its writes"),
+            trs!("the API has started on the restored data, so a rollback would lose its writes"),
             "",
-            trs!("continue with `banister restore`; to use other data, name it with --snapshot"),
+            trs!("continue with `banister restore`; to use other data, specify it with --snapshot"),
         ))
     }
 
     fn offer(&self, now: &Situation) -> Offer {
         let verdict = now.stopped(self).unwrap_or_else(|| match now.history.undoable {
-            0 => Verdict::No(tr!("nothing to undo")),
+            0 => Verdict::No(tr!("nothing to roll back")),
             steps => Verdict::Possible { note: tr!("{n} step" | "{n} steps" % steps), next: Next::plan(Self) },
         });
         Offer { title: self.profile().title, verdict }

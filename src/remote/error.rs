@@ -121,7 +121,7 @@ impl RemoteError {
             Self::Busy { running, what, .. } => {
                 tr!("\"{running}\" is still running, so \"{what}\" was not started", running, what)
             }
-            Self::Dial { target, why, .. } => tr!("no connection to {target}: {why}", target, why),
+            Self::Dial { target, why, .. } => tr!("cannot connect to {target}: {why}", target, why),
             Self::File(error) => error.to_string(),
             Self::Unexpected { what, why, .. } => format!("{what}: {why}"),
         }
@@ -135,12 +135,13 @@ impl RemoteError {
                 "compare it with the key on the host, then add it to {known_hosts}, or run banister in a terminal and accept it there",
                 known_hosts
             ),
-            Self::ChangedHostKey { .. } => tr!(
-                "the host was reinstalled, or an attacker intercepts the connection: find out which before you remove the line"
-            ),
-            Self::Lost { .. } => tr!("run again, and banister checks the host first"),
+            Self::ChangedHostKey { .. } => {
+                tr!("either the host was reinstalled or an attacker is intercepting the connection: find out which \
+                 before you remove the line")
+            }
+            Self::Lost { .. } => tr!("run again; banister will check the host first"),
             Self::Stalled { .. } => tr!("check the disk and the load of that host, then run again"),
-            Self::Busy { .. } => tr!("when it has ended, run again"),
+            Self::Busy { .. } => tr!("wait for it to finish, then run again"),
             Self::Auth { fix, .. } => fix.clone(),
             Self::Timeout { .. }
             | Self::Failed { .. }
@@ -186,7 +187,7 @@ pub enum FileError {
     #[error("{host}:{}: {why}", path.display())]
     NotCert { host: HostName, path: PathBuf, why: String },
     /// Everyone can write these files.
-    #[error("{}", tr!("everyone can write {path} on {host}", path = super::op::list(paths), host))]
+    #[error("{}", tr!("{path} on {host} is world-writable", path = super::op::list(paths), host))]
     OpenToAll { host: HostName, paths: Vec<PathBuf> },
 }
 

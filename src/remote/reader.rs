@@ -111,7 +111,7 @@ impl HostReader<'_> {
     }
 
     fn incomplete(self, look: &Look) -> RemoteError {
-        self.unexpected(look, trs!("the answer is incomplete; run again"))
+        self.unexpected(look, trs!("the response is incomplete; run again"))
     }
 }
 

@@ -39,9 +39,9 @@ fn check_alarms(seen: &Membership) -> impl Iterator<Item = Finding> {
     seen.alarms.iter().map(|alarm| {
         Finding::block(
             None,
-            tr!("alarm {kind} is on", kind = alarm.kind),
-            trs!("etcd refuses writes while an alarm is on"),
-            trs!("run `banister check`, fix the alarm as it says, then run again"),
+            tr!("alarm {kind} is active", kind = alarm.kind),
+            trs!("etcd refuses writes while an alarm is active"),
+            trs!("run `banister check`, follow its advice for the alarm, then run again"),
         )
     })
 }
@@ -63,7 +63,7 @@ pub(super) fn check_healthy_voter(member: &Member) -> Option<Finding> {
     let name = name_of(member);
     if !member.healthy() {
         let fix = if member.started() {
-            tr!("fix {name} (check its journal), or remove it if its host is gone for good; then run again", name)
+            tr!("fix {name} (check its journal), or remove it if its host is permanently gone; then run again", name)
         } else {
             tr!("{first}, then run again", first = fix(member))
         };
@@ -136,7 +136,7 @@ pub(super) fn check_voter(cx: &Ctx, new_master: &Node, seen: &Membership) -> Opt
     Some(Finding::block(
         Some(&new_master.name),
         tr!("{name}'s etcd {why}", name = new_master.name, why),
-        trs!("an apiserver can hang if one of its etcd members does not answer"),
+        trs!("an apiserver can hang if one of its etcd members does not respond"),
         trs!("fix its etcd, or run again to complete its join"),
     ))
 }

@@ -139,7 +139,7 @@ fn add_etcd(model: &Model, lines: &mut Lines) {
 fn describe_etcd(model: &Model) -> (String, Tone) {
     let Some((membership, at)) = &model.etcd.last else {
         return match model.etcd.error {
-            Some(_) => (tr!("✗ etcd does not answer · QUORUM UNKNOWN"), Tone::Bad),
+            Some(_) => (tr!("✗ etcd is unreachable · QUORUM UNKNOWN"), Tone::Bad),
             None => (tr!("· etcd not checked yet"), Tone::Dim),
         };
     };
@@ -196,7 +196,7 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
             lines
                 .line(tr!("PAUSING after this step ({pace}); Space cancels", pace = model.run.pace.name()), Tone::Warn);
         }
-        _ if waits => lines.line(trs!("? The run waits for you: Esc shows the prompt."), Tone::Warn),
+        _ if waits => lines.line(trs!("? The run is waiting: Esc shows the prompt."), Tone::Warn),
         _ => {}
     }
     lines.shorten(MESSAGE);

@@ -163,7 +163,7 @@ pub fn warnings(steps: &[&StepRow]) -> Vec<String> {
     let permanent: Vec<_> = steps.iter().copied().filter(|step| step.is_permanent()).collect();
     if !permanent.is_empty() {
         let titles: Vec<_> = kinds_of_steps(&permanent).into_iter().map(|change| change.what).collect();
-        warnings.push(tr!("This cannot be undone: {steps}.", steps = titles.join(trs!("; "))));
+        warnings.push(tr!("This cannot be rolled back: {steps}.", steps = titles.join(trs!("; "))));
     }
     warnings
 }
@@ -180,7 +180,7 @@ fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {
         return tr!("possible for all of these steps");
     }
     let titles: Vec<_> = kinds_of_steps(lasting).into_iter().map(|change| change.what).collect();
-    tr!("possible; no undo of its own: {steps}", steps = titles.join(trs!("; ")))
+    tr!("possible; no separate rollback for: {steps}", steps = titles.join(trs!("; ")))
 }
 
 fn sans(plans: &[&PlanView]) -> String {

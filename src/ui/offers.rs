@@ -49,7 +49,7 @@ pub fn fix(model: &Model, finding: &Finding) -> String {
         // A restore is the last choice, so the other advice stays.
         (Remedy::Restore, Some(line)) => tr!("{fix} Menu: {line}.", fix = finding.fix, line),
         (Remedy::Replace, Some(line)) => {
-            tr!("Start the host. If it is gone for good, power it off and choose {line} below.", line)
+            tr!("Start the host. If it is unrecoverable, power it off and choose {line} below.", line)
         }
         (_, Some(line)) => tr!("Choose {line} below.", line),
     }
@@ -106,7 +106,7 @@ fn does(offer: usize, host: Option<usize>, next: Next) -> Does {
 fn blocked(model: &Model, finding: &Finding) -> String {
     match &finding.host {
         _ if model.holds_back() => tr!("blocked: find and fix the fault first"),
-        Some(host) => tr!("blocked: fix the problem of {host} first", host),
+        Some(host) => tr!("blocked: fix the problem on {host} first", host),
         None if finding.code == Code::CertExpired => tr!("blocked: renew the expired certificates first"),
         None => tr!("blocked: fix the first finding above"),
     }

@@ -47,12 +47,10 @@ fn overview(cluster: &Cluster, open: &[&StepRow]) -> String {
             steps = tr!("{n} step" | "{n} steps" % open.len()),
             time = lang::age(open.iter().map(|step| step.usual()).sum::<Duration>().as_secs())
         ),
-        tr!(
-            "The commands are those that an expert would type. banister also keeps rollback copies, and waits for each effect."
-        ),
-        tr!(
-            "Diffs show only the values that change. `banister undo` rolls back the steps that have an undo, in reverse order."
-        ),
+        tr!("The commands are the manual equivalent of each step. banister also keeps rollback copies, and \
+             waits for each change to take effect."),
+        tr!("Diffs show only the values that change. `banister undo` rolls back the reversible steps in \
+             reverse order."),
         String::new(),
     ];
     let (masters, etcd) = (&cluster.masters, &cluster.etcd_hosts);

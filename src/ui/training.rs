@@ -192,7 +192,10 @@ pub fn choose(model: &mut Model, choice: Move) {
     let (verdict, commands) = match choice {
         Move::Cause(0) => {
             task.named = true;
-            (Some((tr!("✓ Right: {answer}", answer = task.drill.causes[0].get()), Tone::Good)), commands.causes.first())
+            (
+                Some((tr!("✓ Correct: {answer}", answer = task.drill.causes[0].get()), Tone::Good)),
+                commands.causes.first(),
+            )
         }
         Move::Cause(at) => {
             task.wrong.push(choice);
@@ -251,5 +254,5 @@ pub fn farewell(model: &Model) -> Option<String> {
         });
     }
     let walk = model.training.walk.as_ref()?;
-    Some(tr!("Quiz: {right} of {answered} answers right", right = walk.right, answered = walk.answered))
+    Some(tr!("Quiz: {right} of {answered} answers correct", right = walk.right, answered = walk.answered))
 }

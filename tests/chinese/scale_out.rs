@@ -31,7 +31,7 @@ fn english(text: &str) -> bool {
 
 #[test]
 fn english_is_told_from_commands() {
-    assert!(english("没有 calico: no Calico that stores its data in etcd"));
+    assert!(english("没有 calico: no Calico installation uses etcd as its datastore"));
     assert!(!english("master04：systemctl start etcd.service，写入 /etc/hosts"));
 }
 

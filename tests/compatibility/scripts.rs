@@ -76,7 +76,7 @@ fn one_line_on_standard_error_has_the_new_names() {
     let today = list(&["--no-tui", "--color=never"]);
     assert_eq!(old.stdout, today.stdout);
     assert_eq!(today.stderr, b"");
-    insta::assert_snapshot!(String::from_utf8_lossy(&old.stderr), @"banister: these names still work, but have new ones: --headless -> --no-tui, --colours -> --color, none -> never");
+    insta::assert_snapshot!(String::from_utf8_lossy(&old.stderr), @"banister: these names have changed, but the old ones still work: --headless -> --no-tui, --colours -> --color, none -> never");
 }
 
 #[test]

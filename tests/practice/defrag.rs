@@ -233,7 +233,7 @@ async fn an_alarm_that_returns_fails_the_run() {
         etcd(&desk.practice, |etcd| etcd.alarms.insert((1, NOSPACE)));
     };
     let (ran, _) = tokio::join!(defrag(&desk), tokio::time::timeout(Duration::from_mins(1), raise));
-    assert!(ran.outcome == Outcome::Failed && ran.why.contains("NOSPACE is on again"), "{}", ran.why);
+    assert!(ran.outcome == Outcome::Failed && ran.why.contains("NOSPACE was raised again"), "{}", ran.why);
 }
 
 #[tokio::test(start_paused = true)]

@@ -85,7 +85,9 @@ fn a_dead_endpoint_is_one_finding_with_its_ways_out() {
             assert!(found.fix.contains(line), "{}", found.fix);
         }
 
-        for (endpoint, why) in [("nowhere.example.com", "leads to no apiserver"), ("10.10.33.38:6444", "leads to no")] {
+        for (endpoint, why) in
+            [("nowhere.example.com", "does not reach any apiserver"), ("10.10.33.38:6444", "does not reach any")]
+        {
             choose(&mut desk, endpoint);
             let found = only_blocker(&desk).await;
             assert!(found.code == Code::ApiEndpointUnreachable && found.what.contains(why), "{found:?}");
@@ -169,7 +171,7 @@ fn a_new_endpoint_is_undone_and_a_living_master_leaves_only_without_it() {
             }
         };
         point_to(&desk, FIRST);
-        assert!(only_blocker(&desk).await.what.contains("leads only to a master that is removed"));
+        assert!(only_blocker(&desk).await.what.contains("points only to a master that is being removed"));
         point_to(&desk, "10.10.33.39");
 
         let before = desk.state();
@@ -199,7 +201,7 @@ fn a_worker_without_a_login_is_named_and_gets_the_endpoint_later() {
         let findings = desk.look().await.observed.findings.clone();
         let found = findings.iter().find(|finding| finding.code == Code::ApiEndpointByHand).unwrap();
         assert!(found.what.ends_with(": node02") && found.fix.contains("server: https://10.10.33.38:6443"));
-        assert!(format!("{:?}", apply(&desk).await.events).contains("because banister has no login: node02"));
+        assert!(format!("{:?}", apply(&desk).await.events).contains("because banister cannot log in: node02"));
 
         desk.practice.with(|world| down.fix(world, desk.cluster()));
         desk.rest().await;
@@ -250,9 +252,9 @@ fn a_name_that_has_moved_needs_no_other_change() {
             }
         };
         point_to(&["master01", "master02", "master04", "node01", "node02"], "10.10.33.39");
-        assert!(only_blocker(&desk).await.fix.contains("Same name: let api.example.com lead to a master"));
+        assert!(only_blocker(&desk).await.fix.contains("Same name: point api.example.com to a remaining master"));
         point_to(&["master01", "master02", "master04", "node02"], "10.10.33.38");
-        assert!(only_blocker(&desk).await.why.ends_with("Its users: kubelet (node01)."));
+        assert!(only_blocker(&desk).await.why.ends_with("It is used by: kubelet (node01)."));
         point_to(&["node01"], "10.10.33.38");
         assert!(!apply(&desk).await.done().iter().any(|step| step.contains("endpoint")));
     });

@@ -222,7 +222,7 @@ async fn a_failed_join_can_be_taken_back_at_once() {
     let (prepared, steps) = desk.steps().await;
     strike(&desk, &Fault::UnitFails { host: on("master04") });
     let ran = desk.run(&prepared, &steps, Choice::Undo).await;
-    assert!(ran.why.contains("was undone"), "{}", ran.why);
+    assert!(ran.why.contains("was rolled back"), "{}", ran.why);
     assert_eq!(desk.members().await.members.len(), 3);
     desk.host("master04", |h| {
         assert!(h.files.text("/etc/etcd/etcd.conf").is_none());

@@ -220,7 +220,7 @@ async fn a_dead_master_of_kubeadm_is_replaced_with_five_questions() {
             "{}",
             pages[1]
         );
-        assert!(pages[1].contains("! This cannot be undone"), "{}", pages[1]);
+        assert!(pages[1].contains("! This cannot be rolled back"), "{}", pages[1]);
         assert!(!PlanView { condition: None, ..(**removal).clone() }.covers(removal));
     }
 }

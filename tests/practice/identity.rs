@@ -185,8 +185,9 @@ fn a_master_that_returns_during_the_question_is_noticed() {
         let desk = TestCluster::new("dead-master");
         let (_prepared, steps) = desk.steps_for(check_from_far(&desk, false).await).await;
         let removal = steps.iter().find(|step| step.about().kind == "master.remove").unwrap();
-        let is_noticed =
-            async || removal.safety_check().await.unwrap().iter().any(|found| found.what.contains("it is not dead"));
+        let is_noticed = async || {
+            removal.safety_check().await.unwrap().iter().any(|found| found.what.contains("the host is not dead"))
+        };
         assert!(!is_noticed().await);
         desk.practice.with(|world| world.power(&HostName::new("master03"), Power::Up));
         desk.rest().await;
@@ -203,7 +204,7 @@ fn a_master_that_returns_after_the_check_is_not_removed_as_dead() {
         desk.practice.with(|world| world.power(&HostName::new("master03"), Power::Up));
         desk.rest().await;
         let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
-        assert!(ran.why.contains("its etcd answers, so it is not dead"), "{}", ran.why);
+        assert!(ran.why.contains("its etcd still responds, so the host is not dead"), "{}", ran.why);
         assert_eq!(desk.members().await.voters().sentence(), "3 voters, quorum 2, can lose 1");
     });
 }

@@ -78,10 +78,10 @@ fn a_master_with_the_only_copy_of_a_key_stays() {
     in_still_time(async {
         let desk = with_living_master();
         desk.practice.write_text("master03:/etc/kubernetes/pki/front-proxy-ca.key", "another key").unwrap();
-        assert!(desk.blocking().await.iter().any(|f| f.what.contains("no master that stays has the same")));
+        assert!(desk.blocking().await.iter().any(|f| f.what.contains("no remaining master has the same")));
         let (prepared, steps) = desk.steps_for(desk.look().await).await;
         let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
-        assert!(ran.why.contains("no master that stays has the same"), "the step checks it, too: {}", ran.why);
+        assert!(ran.why.contains("no remaining master has the same"), "the step checks it, too: {}", ran.why);
     });
 }
 
@@ -175,7 +175,7 @@ fn a_component_or_config_map_that_needs_the_removed_master_blocks() {
         let (prepared, steps) = desk.steps_for(desk.look().await).await;
         let said = format!("{:?}", desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await.failures());
         assert!(
-            said.contains("kube-scheduler connects to a master") && said.contains("is removed: kube-proxy"),
+            said.contains("kube-scheduler connects to a master") && said.contains("is being removed: kube-proxy"),
             "{said}"
         );
         assert_eq!(desk.members().await.voters().total, 3);

@@ -112,7 +112,7 @@ fn an_undo_leaves_the_files_that_a_host_had_before() {
         promote_worker(&mut desk);
         let before = desk.state();
         let ran = run_step(&desk, "kubeadm.files@node01", Choice::Undo).await;
-        assert!(ran.why.contains("failed and was undone"), "{}", ran.why);
+        assert!(ran.why.contains("failed and was rolled back"), "{}", ran.why);
         assert_eq!(differences(&before, &desk.state()), [""; 0]);
     });
     in_still_time(async {
@@ -154,7 +154,7 @@ fn a_member_that_does_not_start_is_quoted_and_never_votes() {
         desk.practice.write_text("master04:/etc/kubernetes/pki/etcd/peer.key", &other_key).unwrap();
         let ran = run_step(&desk, "kubeadm.etcd@master04", Choice::Stop).await;
         let said = format!("{} {:?}", ran.why, ran.failures());
-        assert!(said.contains("etcd does not start on master04") && said.contains("does not match"), "{said}");
+        assert!(said.contains("etcd fails to start on master04") && said.contains("does not match"), "{said}");
         assert_eq!(desk.members().await.voters().total, 3);
     });
 }
@@ -249,7 +249,7 @@ fn no_kubelet_gets_an_endpoint_whose_certificate_it_would_reject() {
         desk.rest().await;
         steps.retain(|step| step.about().kind == "kubeadm.endpoint");
         let ran = desk.run_through(&prepared, &steps, Choice::Stop, Phase::WORKERS).await;
-        assert!(ran.why.contains("leads to 10.10.33.39, which kubelet would reject"), "{}", ran.why);
+        assert!(ran.why.contains("points to 10.10.33.39, which kubelet would reject"), "{}", ran.why);
         assert!(desk.practice.read_text("node01:/etc/kubernetes/kubelet.conf").unwrap().contains("api.example.com"));
     });
 }

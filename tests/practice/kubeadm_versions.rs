@@ -71,6 +71,6 @@ fn the_credentials_for_kubelets_first_start_do_not_stay() {
 fn a_kubeadm_without_all_phases_blocks_before_the_dead_master_is_removed() {
     in_still_time(async {
         let said = blocker(&with_version("v1.13.0"), Code::KubeadmPhases).await;
-        assert!(said.contains("v1.13.0 cannot run these phases on their own: control-plane-prepare certs"), "{said}");
+        assert!(said.contains("v1.13.0 cannot run these phases separately: control-plane-prepare certs"), "{said}");
     });
 }

@@ -66,6 +66,6 @@ async fn a_file_that_everyone_can_write_stops_the_step() {
     assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
     let failures = ran.failures();
     let finding = &failures.last().unwrap().refused[0];
-    assert_eq!(finding.what, format!("everyone can write {} on master01", unit.display()));
+    assert_eq!(finding.what, format!("{} on master01 is world-writable", unit.display()));
     assert!(finding.fix.contains("chmod o-w"), "{}", finding.fix);
 }

@@ -86,13 +86,13 @@ fn a_scheduler_without_a_manifest_blocks_only_if_it_is_the_last() {
         edit(&desk, &first, "  containers:", " containers: [");
         rename(&desk, &second, "master02:/etc/kubernetes/kube-scheduler.yaml");
         let broken =
-            "master01: kube-scheduler does not run, because /etc/kubernetes/manifests/kube-scheduler.yaml is not";
+            "master01: kube-scheduler is not running, because /etc/kubernetes/manifests/kube-scheduler.yaml is not";
         let found =
             assert_finds(&desk, &[("Warn scheduler.down", broken), ("Warn scheduler.down", "is missing")]).await;
         assert!(found[1].fix.contains("If /etc/kubernetes/kube-scheduler.yaml is the right"), "{found:#?}");
 
         rename(&desk, &third, "master03:/etc/kubernetes/manifests/.kube-scheduler.yaml.banister-parked");
-        let missing = "master02, master03: kube-scheduler does not run";
+        let missing = "master02, master03: kube-scheduler is not running";
         assert_finds(&desk, &[("Block scheduler.down", missing), ("Block scheduler.down", broken)]).await;
         let continued = Goal::from(Masters).judge(desk.look().await);
         assert_eq!(continued.observed.blocking(), [], "a stopped run has parked one");
@@ -138,7 +138,7 @@ fn an_apiserver_that_is_not_ready_and_other_static_pods_count() {
         let found = desk.look().await.observed.findings.clone();
         let down = found.iter().filter(|f| f.code.word().split_once('.').is_some_and(|(_, kind)| kind == "down"));
         let [apiserver, vip] = &down.map(Finding::headline).collect::<Vec<_>>()[..] else { panic!("{found:#?}") };
-        assert!(apiserver.starts_with("master03: kube-apiserver runs, but is not ready: [-]"), "{apiserver}");
+        assert!(apiserver.starts_with("master03: kube-apiserver is running, but is not ready: [-]"), "{apiserver}");
         assert!(vip.starts_with("master02: vip keeps failing") && vip.contains("/etc/vip.conf"), "{vip}");
     });
 }
@@ -150,7 +150,11 @@ fn a_copy_of_a_manifest_is_named_if_it_runs() {
         let file = manifest("master01", "kube-scheduler");
         desk.practice.write_text(&format!("{file}.bak"), &desk.practice.read_text(&file).unwrap()).unwrap();
         edit(&desk, &file, "--leader-elect=true", "--v=4");
-        assert_finds(&desk, &[("Warn manifest.duplicate", "it runs with the flags of kube-scheduler.yaml.bak")]).await;
+        assert_finds(
+            &desk,
+            &[("Warn manifest.duplicate", "it is running with the flags from kube-scheduler.yaml.bak")],
+        )
+        .await;
     });
 }
 
@@ -184,7 +188,7 @@ fn an_empty_voter_is_one_finding_and_rejoins() {
             // What `kubeadm join` will create.
             world.kube.joined.insert(name.clone(), own);
         });
-        assert_finds(&desk, &[("Block master.empty", "master03: is empty, but still a voter")]).await;
+        assert_finds(&desk, &[("Block master.empty", "master03: is empty, but still an etcd voter")]).await;
 
         let (judged, examination) = desk.examine(&Masters.into()).await;
         assert_eq!(desk.prepare_examined(Masters.into(), judged, &examination).await.must_be_off, []);

@@ -243,7 +243,7 @@ async fn kernel_settings_are_listed_until_they_are_configured_and_in_effect() {
     lay_on_all(&desk, "/proc/sys/net/core/somaxconn", "32768\n");
     lay_on_all(&desk, "/etc/modules-load.d/10-k8s.conf", "# for kube-proxy\nip_vs\n");
     let found = finding(&desk, Code::HostKernel).await.unwrap();
-    assert_eq!(found.what, "lacks kernel settings of master01: net.core.somaxconn=32768, module ip_vs");
+    assert_eq!(found.what, "lacks kernel settings that master01 has: net.core.somaxconn=32768, module ip_vs");
     assert!(found.severity == Severity::Warn && found.fix.contains("modprobe -a ip_vs"), "{found:?}");
 
     lay(&desk, NEW, "/etc/sysctl.conf", "net.core.somaxconn=32768\n");

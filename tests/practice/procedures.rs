@@ -43,7 +43,7 @@ async fn json_calls_add_possible_if_apply_would_run() {
             json!({ "id": "renew", "possible": true, "why": null }),
             json!({ "id": "repair", "possible": false, "why": "blocked: fix the first finding above" }),
             json!({ "id": "restore", "possible": false, "why": "not needed: etcd has quorum" }),
-            json!({ "id": "undo", "possible": false, "why": "nothing to undo" }),
+            json!({ "id": "undo", "possible": false, "why": "nothing to roll back" }),
             json!({ "id": "add-masters", "possible": true, "why": null }),
             json!({ "id": "rejoin", "possible": false, "why": "no master is empty, or another one is dead" }),
             json!({ "id": "remove", "possible": true, "why": null }),

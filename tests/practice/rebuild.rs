@@ -134,9 +134,9 @@ async fn a_wrong_backup_or_host_blocks_before_the_first_change() {
     let (cluster, rebuild) = lose_all_masters("production").await;
     let (other, foreign) = lose_all_masters("dead-endpoint").await;
     let mut missed = Vec::new();
-    missed.extend(unsaid(&cluster, &foreign, "trusts another CA").await);
+    missed.extend(unsaid(&cluster, &foreign, "trusts a different CA").await);
     let (hand_built, unfit) = lose_all_masters("etcd-3.4").await;
-    missed.extend(unsaid(&hand_built, &unfit, "no master of kubeadm").await);
+    missed.extend(unsaid(&hand_built, &unfit, "no kubeadm master").await);
     missed.extend(unsaid(&cluster, &foreign, "not to master04").await);
 
     let ca = other.practice.read_text("master02:/etc/kubernetes/pki/ca.crt").unwrap();
@@ -158,6 +158,7 @@ async fn masters_that_run_block_even_if_the_cluster_file_lacks_them() {
     let mut cluster = TestCluster::new("production");
     let rebuild = Rebuild { backup: save(&cluster, BackUp::default()).await.path, identity: None };
     Arc::make_mut(&mut cluster.practice.cluster).masters.keep.retain(|node| node.name.as_str() == "master04");
-    let missed = [unsaid(&cluster, &rebuild, "is not off").await, unsaid(&cluster, &rebuild, "still serves").await];
+    let missed =
+        [unsaid(&cluster, &rebuild, "is not powered off").await, unsaid(&cluster, &rebuild, "still serves").await];
     assert_eq!(missed, [None, None]);
 }

@@ -193,7 +193,7 @@ fn a_master_that_is_only_missing_from_the_file_stays_with_a_warning() {
         edit_file(&mut desk, |text| without(text, "master01"));
         assert_eq!(
             desk.look().await.observed.findings[0].headline(),
-            "master01: is a master, but not in the cluster file: it stays"
+            "master01: is a master, but not in the cluster file; it will be kept"
         );
         assert!(apply(&desk).await.contains(&"apiserver.rollout@master01".into()));
         assert_eq!(desk.members().await.voters().total, 4);

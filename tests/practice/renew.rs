@@ -91,7 +91,7 @@ fn without_the_key_of_its_ca_a_certificate_is_explained() {
         }
         let ran = desk.renew(Some(30)).await;
         assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
-        assert!(ran.why.contains("no host that answers has the key of the CA"), "{}", ran.why);
+        assert!(ran.why.contains("no reachable host has the key of the CA"), "{}", ran.why);
     });
 }
 
@@ -219,7 +219,7 @@ fn a_run_that_leaves_something_out_repairs_the_rest_and_does_not_report_success(
         desk.practice.write_text("master02:/etc/kubernetes/pki/apiserver-kubelet-client.crt", foreign).unwrap();
         let ran = desk.renew(Some(30)).await;
         assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
-        for reason in ["key of the CA CN=kubernetes-front-proxy-ca", "is an external CA", "do not answer: node02"] {
+        for reason in ["key of the CA CN=kubernetes-front-proxy-ca", "is an external CA", "are unreachable: node02"] {
             assert!(ran.why.contains(reason), "{reason}: {}", ran.why);
         }
         assert!(desk.look().await.observed.nodes.is_ok());

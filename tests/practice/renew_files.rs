@@ -44,7 +44,7 @@ async fn each_user_in_the_kubeconfig_of_the_login_user_is_checked_and_renewed() 
     put(&desk, "master01", path, &format!("{context}users:\n{fresh}{}{}", user("m", 355), user("z", 362)));
     let found = loud(&desk).await;
     assert!(
-        matches!(&found[..], [only] if only.what.contains(&format!("2 certificates expire soon, first {path}"))),
+        matches!(&found[..], [only] if only.what.contains(&format!("2 certificates expire soon; the first is {path}"))),
         "{found:#?}"
     );
 

@@ -111,7 +111,7 @@ async fn a_kubelet_with_a_certificate_that_is_not_its_own_is_reported() {
     let pem = client(&kubeadm_ca(&desk), "system:masters", "alice", 360, 365).concat();
     put(&desk, "node01", path, &pem);
     let ran = desk.renew(Some(30)).await;
-    assert_left(&ran, "not that of its node", &format!("node01:{path}"));
+    assert_left(&ran, "not belong to its node", &format!("node01:{path}"));
     assert_eq!(text(&desk, "node01", path), pem);
 }
 
@@ -218,7 +218,7 @@ async fn files_that_no_kubelet_makes_again_stay() {
     for (path, text) in paths.iter().zip(&other) {
         put(&desk, "master01", path, text);
     }
-    assert_left(&desk.renew(Some(30)).await, "does not make a new one", "node01:/var/lib/kubelet/pki/kubelet.crt");
+    assert_left(&desk.renew(Some(30)).await, "will not generate a new one", "node01:/var/lib/kubelet/pki/kubelet.crt");
     assert_eq!(SELF_SIGNED.map(|path| text(&desk, "node01", path)), own);
     assert_eq!(paths.map(|path| text(&desk, "master01", path)), other);
 }
@@ -233,7 +233,7 @@ async fn the_settings_of_a_kubelet_that_does_not_run_come_from_its_unit() {
     for host in hosts {
         desk.practice.with(|w| banister::practice::units::stop(w, &HostName::new(host), "kubelet"));
     }
-    assert_left(&desk.renew(Some(30)).await, "does not make a new one", "node01:/var/lib/kubelet/pki/kubelet.crt");
+    assert_left(&desk.renew(Some(30)).await, "will not generate a new one", "node01:/var/lib/kubelet/pki/kubelet.crt");
     assert_eq!(SELF_SIGNED.map(|path| text(&desk, "node01", path)), before[0]);
     assert_ne!(text(&desk, "node02", SELF_SIGNED[0]), before[1][0]);
 }

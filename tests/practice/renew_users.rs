@@ -124,7 +124,7 @@ async fn a_kubelet_that_still_rejects_an_apiserver_fails_the_renewal() {
     desk.practice.with(|w| w.kube.unreached.insert(way, "remote error: tls: expired certificate".into()));
     let ran = desk.renew(Some(30)).await;
     assert_eq!(ran.outcome, Outcome::Failed, "{}", ran.why);
-    assert!(ran.why.contains("the apiserver on master03 does not reach the kubelet of node02"), "{}", ran.why);
+    assert!(ran.why.contains("the apiserver on master03 cannot reach the kubelet of node02"), "{}", ran.why);
 }
 
 #[tokio::test(start_paused = true)]
@@ -182,7 +182,7 @@ async fn with_a_dead_master_the_living_ones_are_renewed_first() {
     assert!(expired[0].fix.starts_with("First run `banister renew`") && expired[0].fix.contains("master01"));
     let ran = desk.renew(Some(30)).await;
     assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
-    assert!(ran.why.contains("do not answer: master01"), "{}", ran.why);
+    assert!(ran.why.contains("are unreachable: master01"), "{}", ran.why);
     assert!(results(&ran).contains("until you start or replace it: node02"), "{}", results(&ran));
     let observed = desk.look().await.observed;
     assert!(observed.nodes.is_ok() && observed.etcd.is_ok());

@@ -36,7 +36,7 @@ async fn a_message_names_a_files_line_and_nothing_else_of_it() {
     let ran = desk.add_through(Phase::KUBERNETES).await;
     assert_eq!(ran.outcome, Outcome::Refused, "{}", ran.why);
     let [shown, recorded] = said(&desk, &ran);
-    assert!(shown.contains("/var/lib/kubelet/config.json:1 still mentions 10.10.33.37"), "{}", ran.why);
+    assert!(shown.contains("/var/lib/kubelet/config.json:1 still refers to 10.10.33.37"), "{}", ran.why);
     assert!(!shown.contains("c2VjcmV0") && !recorded.contains("c2VjcmV0"));
 }
 

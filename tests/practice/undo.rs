@@ -93,7 +93,7 @@ fn a_member_that_quorum_needs_is_not_undone_and_the_next_run_starts_it() {
         assert_eq!(ran.outcome, Outcome::Failed, "{}", ran.why);
         let failure = ran.failures()[0];
         assert!(failure.undo.is_none(), "it is not even offered");
-        for said in ["etcd has no quorum until etcd on master02 runs", "uses the data of master01"] {
+        for said in ["etcd has no quorum until etcd on master02 runs", "uses the data on master01"] {
             assert!(failure.left.contains(said), "{said}: {}", failure.left);
         }
         desk.host("master02", |h| {
@@ -139,7 +139,7 @@ fn an_undo_after_a_retry_restores_what_the_first_try_changed() {
             assert_eq!(proxies(&desk)[0] != before[0], later);
             let (prepared, steps) = desk.steps().await;
             let ran = desk.run_through(&prepared, &steps, Choice::Undo, Phase::WORKERS).await;
-            assert!(ran.why.contains("was undone"), "{}", ran.why);
+            assert!(ran.why.contains("was rolled back"), "{}", ran.why);
             let shown = format!("{:?}", ran.failures().last().unwrap().undo);
             assert!(["node01", "node02"].iter().all(|host| shown.contains(host)), "{shown}");
             let after = proxies(&desk);
@@ -239,7 +239,7 @@ fn an_undo_and_a_retry_wait_for_a_command_whose_answer_was_lost() {
             match choice {
                 Choice::Retry => assert!(waited && ran.outcome == Outcome::Done, "{}", ran.why),
                 Choice::Undo => {
-                    assert!(waited && ran.why.contains("was undone"), "{what}: {}", ran.why);
+                    assert!(waited && ran.why.contains("was rolled back"), "{what}: {}", ran.why);
                     desk.undo_step().await;
                     let left = differences(&before, &desk.state());
                     assert!(left.iter().all(|l| l.contains(" unit ")), "{what}: {left:#?}");

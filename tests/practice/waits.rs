@@ -30,7 +30,7 @@ fn a_new_apiserver_that_keeps_crashing_ends_the_wait() {
         let host = HostName::new("master04");
         desk.practice.with(|world| process::kill(world, &host, |p| p.program() != "etcd"));
         let ran = run_step(&desk, "kubeadm.ready@master04", Choice::Stop).await;
-        assert_ends_early(&ran, "kube-apiserver does not start on master04", "sa.pub");
+        assert_ends_early(&ran, "kube-apiserver fails to start on master04", "sa.pub");
     });
 }
 
@@ -42,7 +42,7 @@ fn a_restarted_kubelet_that_keeps_crashing_ends_the_wait() {
         let exit = Exit::new(1, vec!["Error: unknown flag: --typo".into()]);
         desk.host("node01", |host| host.broken = Some(("kubelet".into(), exit)));
         let ran = desk.run_through(&prepared, &prepared.steps, Choice::Stop, Phase::WORKERS).await;
-        assert_ends_early(&ran, "kubelet does not start on node01", "--typo");
+        assert_ends_early(&ran, "kubelet fails to start on node01", "--typo");
     });
 }
 

@@ -15,13 +15,13 @@ fn without_arguments_it_begins_with_the_files_there_are_and_opens_one() {
         std::fs::rename(cluster_file(home, 1), home.join("config/banister/spare.yaml")).unwrap();
         cluster_file(home, closed_port());
     });
-    let shown = terminal.sees("Guided walk");
+    let shown = terminal.sees("Guided tour");
     assert!(shown.contains("▶ 1 prod") && shown.contains("2 prod (spare)"), "{shown}");
     terminal.press("\r");
     let shown = terminal.sees("Add masters");
     assert!(shown.lines().next().is_some_and(|l| l.contains("prod")), "{shown}");
     terminal.press("\u{1b}");
-    assert!(terminal.sees("Guided walk").contains("✗ none of the"), "the result of the check is kept");
+    assert!(terminal.sees("Guided tour").contains("✗ none of the"), "the result of the check is kept");
     terminal.press("q");
     assert_eq!(terminal.ends(), 0);
     terminal.assert_restored();

@@ -86,11 +86,11 @@ fn r_reads_the_cluster_file_again_and_names_its_mistakes() {
 fn ctrl_z_and_fg_restore_the_page() {
     let mut terminal = Terminal::start("/bin/sh".as_ref(), &["-i"], (80, 24), &[]);
     terminal.press(&format!("{}\n", banister().display()));
-    terminal.sees("Guided walk");
+    terminal.sees("Guided tour");
     terminal.press("\u{1a}");
     terminal.until("the shell", |screen| !screen.alternate_screen() && screen.contents().contains("Stopped"));
     terminal.press("fg\n");
-    terminal.sees("Guided walk");
+    terminal.sees("Guided tour");
     terminal.press("7");
     terminal.sees("*** hard");
 }
@@ -101,7 +101,7 @@ fn a_question_can_be_copied_but_its_answer_cannot_be_pasted() {
     terminal.start_run();
     for pasted in ["y\r", "\u{1b}[200~y\u{1b}[201~"] {
         terminal.answers(pasted);
-        terminal.sees("Pasted text approves nothing");
+        terminal.sees("Pasted text cannot approve a step");
         terminal.answers("c");
         assert!(terminal.sees("Copied").starts_with(" PRACTICE"));
     }
@@ -139,5 +139,5 @@ fn the_cluster_view_shows_what_would_block_a_late_step() {
         });
     terminal.sees("kube-apiserver.json.bak must not be");
     terminal.press("6");
-    terminal.sees("blocked: fix the problem of master02 first");
+    terminal.sees("blocked: fix the problem on master02 first");
 }

@@ -39,7 +39,7 @@ fn a_guided_walk_asks_before_the_first_step() {
     terminal.sees("run this step");
     terminal.stop_run();
     assert_eq!(terminal.ends(), 3);
-    terminal.sees("of 1 answers right");
+    terminal.sees("of 1 answers correct");
 }
 
 #[test]

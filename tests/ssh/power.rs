@@ -34,7 +34,7 @@ async fn a_slow_login_without_forwarding_tells_an_open_port_from_a_closed_one() 
     assert_eq!(blockers(remote.clone(), &m1, port).await, "");
     let _listener = socket.listen(8).unwrap();
     let said = blockers(remote, &m1, port).await;
-    assert!(said.contains("m2 is not off"), "{said}");
+    assert!(said.contains("m2 is not powered off"), "{said}");
 }
 
 #[tokio::test]

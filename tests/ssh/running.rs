@@ -152,7 +152,10 @@ async fn a_port_is_dialled_from_the_host() {
     assert!(echoed == sent);
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let e = remote.dial(&m1, to(closed)).await.err().unwrap();
-    assert!(matches!(&e, RemoteError::Dial { .. }) && e.to_string().contains("a program listens on this port"), "{e}");
+    assert!(
+        matches!(&e, RemoteError::Dial { .. }) && e.to_string().contains("a process is listening on this port"),
+        "{e}"
+    );
 }
 
 #[tokio::test]
@@ -174,7 +177,7 @@ async fn without_forwarding_a_command_reaches_the_port() {
     drop(stream);
     timeout(SOON, echo).await.expect("the connection ends with its stream").unwrap().unwrap();
     let e = remote.dial(&m1, Target { port: 1, ..to }).await.err().unwrap();
-    assert!(e.to_string().contains("connection refused; check that a program listens"), "{e}");
+    assert!(e.to_string().contains("connection refused; check that a process is listening"), "{e}");
 }
 
 #[tokio::test]

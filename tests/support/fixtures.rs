@@ -311,7 +311,7 @@ pub fn healthy() -> Membership {
 /// One down, one with an alarm, an unstarted learner.
 pub fn degraded() -> Membership {
     let mut all = healthy();
-    all.members[2].status = Err("no answer within 2 s; check that etcd runs there".into());
+    all.members[2].status = Err("no response within 2 s; check that etcd runs there".into());
     let mut learner = member(4, 0);
     learner.name = String::new();
     learner.learner = true;
@@ -364,7 +364,7 @@ pub fn observed(blocked: bool) -> Observed {
     let lost = RemoteError::Unreachable {
         host: host("master03"),
         address: "10.10.33.39:22".into(),
-        why: "no answer within 10 s".into(),
+        why: "no response within 10 s".into(),
     };
     let one = |name: &str, role, seen| HostObserved { name: host(name), role, seen };
     let mut findings = vec![finding(
@@ -382,7 +382,7 @@ pub fn observed(blocked: bool) -> Observed {
                 Code::HostNoAnswer,
                 Severity::Block,
                 "master03",
-                "check failed: cannot be reached at 10.10.33.39:22: no answer within 10 s",
+                "check failed: cannot be reached at 10.10.33.39:22: no response within 10 s",
                 "banister cannot check its certificates and its etcd member, so adding masters may be unsafe.",
                 "Start the host and its sshd, or correct its address in the cluster file.",
             ),

@@ -185,7 +185,7 @@ pub fn ports(troubled: bool) -> Vec<PortSeen> {
     if troubled {
         all[0].served =
             Ok(ServedCert { cert: cert(EtcdPair::Server, &[37, 38, 39], "0ddba11e"), problem: String::new() });
-        all[7].served = Err("master03: no connection to 10.10.33.39:2380: connection refused".into());
+        all[7].served = Err("master03: cannot connect to 10.10.33.39:2380: connection refused".into());
     }
     all
 }
@@ -253,7 +253,7 @@ pub fn all(model: &mut Model, troubled: bool) {
     feed(model, ports(troubled).into_iter().map(Msg::Served));
     feed(model, lines().into_iter().map(Msg::Journal));
     if troubled {
-        let why = "master04: connection lost during follow the journal of etcd.service, so the result is unknown; run again, and banister checks the host first";
+        let why = "master04: connection lost during follow the journal of etcd.service, so the result is unknown; run again; banister will check the host first";
         feed(model, [Msg::Journal(LogMsg::State(6, Follow::Lost(why.into())))]);
     }
 }

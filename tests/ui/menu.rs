@@ -49,7 +49,7 @@ fn the_blocker_of_a_step_is_counted_and_blocks_only_its_own_action() {
     let swap = Finding::block(Some(&host("master04")), "swap is on", "kubelet would not start.", "Turn it off.");
     let mut seat = small("cluster");
     seat.send(Msg::StepBlockers(vec![swap])).has_row(&["1 blocker · 1 warning"]).has_row(&["▶✗ master04: swap is on"]);
-    assert_eq!(seat.types("6").has_row(&["blocked: fix the problem of master04 first"]).did(), []);
+    assert_eq!(seat.types("6").has_row(&["blocked: fix the problem on master04 first"]).did(), []);
     assert!(matches!(seat.types("4").did()[..], [Effect::Plan(_)]));
     seat.types("\x1b").send(Msg::StepBlockers(Vec::new())).has_row(&["▶ 6 Apply"]).omits("swap");
 }

@@ -39,7 +39,7 @@ fn a_new_pace_closes_the_prompt_and_only_a_prompt_at_that_pace_can_be_approved()
     assert_eq!(seat.types("p").wait(1000).types("y").did(), [Effect::Pace(Pace::Step)]);
     assert_eq!(seat.asks(question(Risk::Reversible)).wait(1000).types("y").did(), [Effect::Pace(Pace::Step)]);
     seat.asks(ConfirmRequest { pace: Pace::Step, ..question(Risk::Reversible) });
-    seat.types("y").shows("too early").wait(1000).shows("y  run this step").types("y");
+    seat.types("y").shows("too soon").wait(1000).shows("y  run this step").types("y");
     assert!(matches!(seat.did()[..], [Effect::Pause(false), Effect::Approve { .. }]));
 }
 

@@ -71,6 +71,6 @@ fn a_wait_says_for_what_since_when_and_until_when() {
     };
     let mut seat = at("running");
     seat.wait(50_000 - seat.millis).event(Event::ActionStarted(join(), 4)).wait(3000).event(waiting("no leader", 0));
-    seat.shows("waiting: no leader").shows("since 03:15:53, at most until 03:17:53");
+    seat.shows("waiting: no leader").shows("since 03:15:53, times out at 03:17:53");
     seat.wait(5000).event(waiting(&"a long reason ".repeat(40), 4)).shows("since 03:15:53").shows("…");
 }

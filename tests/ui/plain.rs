@@ -100,8 +100,8 @@ fn a_failed_step_prints_its_last_lines_and_is_never_called_done() {
     events.push(state(StepState::Failed("no space".into())));
     events.extend([StepState::Running, StepState::Done(Duration::ZERO), StepState::Undone].map(state));
     let text = lines(Detail::Brief, &events).join("\n").replace("[phase 2] etcd.join@master04: ", "");
-    assert!(text.contains("[run] 60 earlier lines are left out; -v prints all\n| line 61\n"), "{text}");
-    assert!(text.ends_with("| line 100\nfailed: no space\nundoing this step\nundone"), "{text}");
+    assert!(text.contains("[run] 60 earlier lines are omitted; -v prints all\n| line 61\n"), "{text}");
+    assert!(text.ends_with("| line 100\nfailed: no space\nrolling back this step\nrolled back"), "{text}");
 }
 
 #[test]

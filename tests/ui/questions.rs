@@ -76,7 +76,7 @@ fn pasted_text_approves_nothing_with_and_without_marks() {
 fn a_double_or_held_y_approves_one_question() {
     assert_eq!(at("question-restart").keys("yy", 50).wait(1000).did(), approval(""));
     let mut seat = at("question-restart");
-    seat.types("y").asks(question(Risk::Disruptive)).wait(250).types("yyyyyyy").shows("too early");
+    seat.types("y").asks(question(Risk::Disruptive)).wait(250).types("yyyyyyy").shows("too soon");
     assert_eq!(seat.did(), approval(""));
 }
 

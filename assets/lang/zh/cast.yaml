@@ -6,4 +6,4 @@
 "unsupported asciicast version {version}": "不支持 asciicast 版本 {version}"
 "invalid terminal size {size}": "终端大小 {size} 无效"
 "invalid event time {seconds} s": "事件时间 {seconds} 秒无效"
-"the recording {path} ends early: {e}; free up space or record to another disk": "录制文件 {path} 提前结束：{e}；释放空间，或录制到其他磁盘"
+"the recording {path} is incomplete: {e}; free up space or record to another disk": "录制文件 {path} 不完整：{e}；释放空间，或录制到其他磁盘"

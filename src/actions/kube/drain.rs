@@ -47,7 +47,7 @@ impl DrainNode {
     async fn evict(&self, api: &KubeApi) -> Result<Check, ActionError> {
         let pods = Evictable::on(api, &self.node).await?;
         let Some(first) = pods.first() else { return Ok(Check::Done(())) };
-        let mut state = tr!("pod {name} still runs", name = first.name);
+        let mut state = tr!("pod {name} is still running", name = first.name);
         for Evictable { namespace, name, .. } in pods.iter().filter(|pod| pod.has_owner) {
             let path = format!("/api/v1/namespaces/{}/pods/{}/eviction", encoded(namespace), encoded(name));
             // Without `apiVersion`, the server takes its own: policy/v1 exists only since Kubernetes 1.22.

@@ -64,12 +64,12 @@ impl Action for FreeLease {
         let name = self.program.name();
         let command =
             format!(r#"-n kube-system patch lease {name} --type merge -p '{{"spec":{{"holderIdentity":""}}}}'"#);
-        shown(&self.at, tr!("free the Lease of {name}, if its old process still has it", name), [command])
+        shown(&self.at, tr!("release the Lease of {name}, if its old process still holds it", name), [command])
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         if let Err(why) = self.free(cx).await {
-            cx.say(tr!("the Lease stays until it expires: {why}", why));
+            cx.say(tr!("the Lease remains held until it expires: {why}", why));
         }
         Ok(())
     }

@@ -102,7 +102,7 @@ async fn check_replaced(
     let (Some(host), Some(endpoint)) = (&old.host, endpoint) else { return Ok(Check::Done(())) };
     let is_answered = Requests::of_proxy(&cx.reader(), host, endpoint).await == Requests::Answered;
     Ok(Check::unless(
-        (!is_answered).then(|| tr!("{node}: kube-proxy has no answer from {endpoint} yet", node, endpoint)),
+        (!is_answered).then(|| tr!("{node}: kube-proxy has no response from {endpoint} yet", node, endpoint)),
     ))
 }
 

@@ -49,7 +49,7 @@ impl Tokens {
     /// Problems as text; empty if there are none.
     pub fn why_not(&self) -> String {
         let refused =
-            self.refusals.iter().map(|r| tr!("{by} refuses {token}: {why}", by = r.by, token = r.token, why = r.why));
+            self.refusals.iter().map(|r| tr!("{by} rejected {token}: {why}", by = r.by, token = r.token, why = r.why));
         let silent = self.silent.iter().map(|(host, why)| format!("{host}: {why}"));
         let none = self.shown.is_empty().then(|| {
             tr!(

@@ -224,7 +224,9 @@ impl Action for CheckQuota {
             return Ok(());
         }
         fail(tr!(
-            "the restored database has {size} even after defragmentation, so etcd would exceed its quota of {quota} and refuse writes; set --quota-backend-bytes={needed} in {path} on each master, restart etcd where it runs, then run again",
+            "the restored database takes {size} even after defragmentation, so etcd would exceed its quota \
+             of {quota} and refuse writes; set --quota-backend-bytes={needed} in {path} on each master, \
+             restart any running etcd, then run again",
             size = bytes(size),
             quota = bytes(self.quota),
             needed = size.saturating_mul(2),

@@ -162,7 +162,9 @@ impl Halt {
             run_op(cx, &self.host, &op.into()).await?;
         }
         Ok(Check::unless(
-            running.first().map(|one| tr!("{host}: {name} still runs", host = self.host, name = one.program.name())),
+            running
+                .first()
+                .map(|one| tr!("{host}: {name} is still running", host = self.host, name = one.program.name())),
         ))
     }
 }

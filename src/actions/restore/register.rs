@@ -94,9 +94,11 @@ impl Action for RegisterEarly {
     fn shown(&self) -> Shown {
         Shown {
             host: None,
-            title: tr!("register masters that the restored data lacks"),
+            title: tr!("register the masters that are missing from the restored data"),
             commands: tr!("# for each one: restart kubelet, and create its Node with the masters' labels and taints"),
-            short: vec![ShortCommand::anywhere(tr!("# create a Node for each master that the restored data lacks"))],
+            short: vec![ShortCommand::anywhere(tr!(
+                "# create a Node for each master that is missing from the restored data"
+            ))],
         }
     }
 

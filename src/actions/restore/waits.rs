@@ -104,7 +104,7 @@ impl Condition for KubeletsReport {
     type Memory = ();
 
     fn shown(&self, limit: Duration) -> Shown {
-        let title = tr!("wait until the kubelets report (at most {seconds} s)", seconds = limit.as_secs());
+        let title = tr!("wait until the kubelets report their status (at most {seconds} s)", seconds = limit.as_secs());
         Shown { host: None, title, commands: "kubectl -n kube-node-lease get lease -o yaml".into(), short: Vec::new() }
     }
 
@@ -172,7 +172,7 @@ impl Action for TestWrite {
         let short = vec![ShortCommand::on(&HostName::new(&self.0.host), commands.replace('\n', " && "))];
         Shown {
             host: Some(HostName::new(&self.0.host)),
-            title: tr!("write and read through the apiserver"),
+            title: tr!("test a write and a read through the apiserver"),
             commands,
             short,
         }

@@ -89,10 +89,10 @@ fn describe_cluster(arg: clap::Arg) -> clap::Arg {
 
 fn new_master(text: &str) -> Result<(HostName, IpAddr), String> {
     let host = text.split_once('=').and_then(|(name, address)| Edit::new_host(name, address));
-    host.ok_or_else(|| tr!("write a short lowercase host name and its IP address, such as master04=10.0.0.14"))
+    host.ok_or_else(|| tr!("expected a short lowercase host name and its IP address, such as master04=10.0.0.14"))
 }
 
 fn endpoint(text: &str) -> Result<ApiEndpoint, String> {
     let endpoint = Edit::default().with_endpoint(text).and_then(|edit| edit.endpoint);
-    endpoint.ok_or_else(|| tr!("Write a DNS name or an IP address with a port, such as: api.example.com:6443"))
+    endpoint.ok_or_else(|| tr!("Enter a DNS name or an IP address with a port, such as: api.example.com:6443"))
 }

@@ -28,7 +28,10 @@ pub fn read() -> Result<Cli, String> {
     let respelled = arguments.renamed.iter().filter(|name| **name != old_names::REPORT_JSON);
     let names: Vec<_> = respelled.map(|name| format!("{} -> {}", name.old, name.today)).collect();
     if !names.is_empty() {
-        eprintln!("{}", tr!("banister: these names still work, but have new ones: {names}", names = names.join(", ")));
+        eprintln!(
+            "{}",
+            tr!("banister: these names have changed, but the old ones still work: {names}", names = names.join(", "))
+        );
     }
     usage::validate(&cli)?;
     Ok(cli)

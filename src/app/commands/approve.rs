@@ -58,7 +58,8 @@ fn talk(pairing: &Pairing, input: &mut impl BufRead, output: &mut impl Write) {
         let text = texts::text(about.kind);
         say(format!("\n{}\n\n{}\n", texts::title(about.kind, host.as_ref()), text.what));
         say(tr!(
-            "Undo until: {until}.\nUndo impact: {cost}.\n\nThis step changes quorum. Check that the operator's screen shows the same step and host.\nType yes to approve:",
+            "Rollback window: {until}.\nRollback impact: {cost}.\n\nThis step changes quorum. Check that \
+             the operator's screen shows the same step and host.\nType yes to approve:",
             until = text.undo.until,
             cost = text.undo.cost
         ));

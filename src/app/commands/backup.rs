@@ -29,7 +29,7 @@ pub async fn verify_file(args: &BackupArgs, console: &Console) -> Code {
 pub async fn simulate(scenario: &Scenario, args: &BackupArgs, theme: Theme, console: &Console) -> Code {
     if args.to.is_some() {
         return Err(
-            console.bad_input(trs!("the backup of a simulated cluster must not be among real ones; leave out --to"))
+            console.bad_input(trs!("a backup of a simulated cluster must not be stored with real backups; omit --to"))
         );
     }
     let practice = practice::build(scenario, Options::default()).map_err(|why| console.bad_input(why))?;

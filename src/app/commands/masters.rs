@@ -71,7 +71,8 @@ fn with_file(hosts: &Hosts, change: &NamedChange, args: &ChangeArgs) -> Result<H
     let is_given = |node: &&Node| node.address.to_string() == found.name || node.ssh.host.as_ref() == Some(&found.name);
     if let Some(node) = found.masters.all().filter(is_given).find(|node| change.removes(found, node)) {
         return Err(tr!(
-            "{host} is being removed, so an interrupted run could not continue through it. Give the address of a master that stays",
+            "{host} is being removed, so an interrupted run could not resume through it. Specify the \
+             address of a master that stays in the cluster",
             host = node.name
         ));
     }

@@ -32,7 +32,7 @@ pub async fn print(session: &Session, task: &Task, start: Start, console: &Conso
     let Start { checked, examination, prepared } = start;
     if checked.etcd.is_none() {
         print_runbook(task, &checked, &[], console).await;
-        return Outcome::Refused.because(trs!("etcd does not answer"));
+        return Outcome::Refused.because(trs!("etcd does not respond"));
     }
     // The steps of a blocked task still show what it would do.
     let prepared = match prepared {

@@ -55,7 +55,7 @@ pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
     let hosts = Hosts::Practice(practice.clone()).limited(args.run.batches.max_unavailable);
     let mut task = Task { goal: goal_of(&args.scenario), stop_after: args.run.stop_after };
     if args.undo {
-        console.say([tr!("[practice] adding the new masters first, so that you can undo it")]);
+        console.say([tr!("[practice] adding the new masters first, so that there is a change to roll back")]);
         add_masters(&practice, &hosts, &task, speed).await.map_err(|why| {
             eprintln!("banister: {}", tr!("cannot add masters to the practice cluster: {why}", why));
             console.end(Outcome::Failed.because(why))
@@ -93,8 +93,9 @@ pub fn refuse_local_source(scenario: &Scenario, args: &RestoreArgs, console: &Co
     let cluster = practice::cluster_of(scenario, Options::default()).map_err(bad_input)?;
     let request = Request { snapshot: args.snapshot.clone(), ..Request::default() };
     if args.identity.is_some() || request.path_here(&cluster).is_some() {
-        return Err(console
-            .bad_input(trs!("a practice cluster reads no backup on this machine; name a simulated one as HOST:PATH")));
+        return Err(console.bad_input(trs!(
+            "a practice cluster cannot use backups on this machine; specify a simulated one as HOST:PATH"
+        )));
     }
     Ok(())
 }
@@ -116,7 +117,7 @@ fn tell_report(cluster: &Cluster, scenario: &str, added: bool, console: &Console
             console.say([tr!("[practice] report: {path}", path = path.display())]);
             if added {
                 let again = format!("banister practice {scenario} --undo");
-                console.say([tr!("[practice] to practice the undo: {command}", command = again)]);
+                console.say([tr!("[practice] to practice the rollback: {command}", command = again)]);
             }
         }
         Ok(None) => {}

@@ -20,7 +20,7 @@ use crate::{
 pub async fn run(args: &ReplayArgs) -> Code {
     let cast = cast::read(&args.file).map_err(bad_input)?;
     let player = Player::new(cast, args.speed, args.idle_time_limit.map(Duration::from_secs_f64));
-    let mut taken = Taken::take(Extras::default(), "", trs!("replay needs a terminal; run it in one"))?;
+    let mut taken = Taken::take(Extras::default(), "", trs!("replay needs a terminal; run it interactively"))?;
     let at = play(player, &mut taken, &args.file).await;
     taken.give_back();
     println!("{}", tr!("{file}: played {seconds} s", file = args.file.display(), seconds = at.as_secs()));

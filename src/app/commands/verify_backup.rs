@@ -39,7 +39,7 @@ pub async fn run(hosts: Option<&Hosts>, path: &Path, args: &BackupArgs, console:
         (Some(_), None) => {
             let identity = args.identity.as_ref().map(|key| format!(" --identity {}", qp(key))).unwrap_or_default();
             let command = format!("banister backup CLUSTER --verify {}{identity}", qp(path));
-            Some(Outcome::Done.because(tr!("this needs the cluster; run `{command}`", command)))
+            Some(Outcome::Done.because(tr!("this test needs access to the cluster; run `{command}`", command)))
         }
         (Some(intact), Some(hosts)) => Box::pin(test_on_hosts(hosts, &intact, args, &mut report)).await.err(),
     };

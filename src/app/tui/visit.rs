@@ -38,9 +38,12 @@ impl Visit {
 /// Takes the terminal, and shows the screens.
 pub(in crate::app) async fn show(visit: Visit, extras: Extras) -> Code {
     let otherwise = if visit.task.is_some() || visit.hosts.as_ref().is_some_and(Hosts::practice) {
-        trs!("banister needs a terminal; run it in one, or add --no-tui --auto-approve reversible|disruptive|all")
+        trs!(
+            "banister needs a terminal; run it interactively, or add --no-tui --auto-approve \
+             reversible|disruptive|all"
+        )
     } else {
-        trs!("the start screen needs a terminal; run it in one, or see banister --help")
+        trs!("the start screen needs a terminal; run banister interactively, or see banister --help")
     };
     let taken = Taken::take(extras, visit.hosts.as_ref().map_or("", |hosts| &hosts.cluster().name), otherwise)?;
     Ok(Box::pin(run(visit, taken)).await)

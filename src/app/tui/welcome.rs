@@ -33,15 +33,15 @@ const EMERGENCIES: [(&str, &str); 4] = [
     ("dead-master", mark!("A master is dead")),
     ("all-expired", mark!("All certificates have expired")),
     ("dead-endpoint", mark!("The master whose address all nodes use is dead")),
-    ("etcd-3.4", mark!("Three masters are too few: add two")),
+    ("etcd-3.4", mark!("Scale from three masters to five")),
 ];
 
 /// Scenarios of the guided walks.
 const WALKS: [(&str, &str); 7] = [
     ("etcd-3.4", mark!("Add two masters to a hand-built cluster")),
-    ("kubeadm", mark!("Add masters to a cluster of kubeadm")),
+    ("kubeadm", mark!("Add masters to a kubeadm cluster")),
     ("dead-master", mark!("Replace a dead master")),
-    ("all-expired", mark!("Monday morning, nothing answers: renew certificates")),
+    ("all-expired", mark!("The cluster is down on Monday: renew certificates")),
     ("lost-quorum", mark!("Two of three masters are lost: restore etcd")),
     ("full-etcd", mark!("Writes fail: free up space in etcd")),
     ("no-backup", mark!("Back up the cluster")),

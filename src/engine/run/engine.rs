@@ -71,7 +71,7 @@ impl Engine {
         let (Ok(ending) | Err(ending)) = self.run_steps(steps, &mut run).await;
         self.write_mark(ending.outcome, steps, run.locked).await;
         if let Err(e) = self.lock.release().await {
-            self.send(Event::Note(tr!("could not release the cluster lock ({e}); it expires by itself", e)));
+            self.send(Event::Note(tr!("could not release the cluster lock ({e}); it will expire automatically", e)));
         }
         let inventory = self.advise(ending.outcome).await;
         // The outcome stays the same if this record can't be written. The exit code reports it anyway.
@@ -108,10 +108,10 @@ impl Engine {
         let why = if steps.is_empty() {
             trs!("nothing to do").into()
         } else if changed == 0 {
-            tr!("nothing to do: the only step was done already"
-                | "nothing to do: all {n} steps were done already" % steps.len())
+            tr!("nothing to do: the only step was already done"
+                | "nothing to do: all {n} steps were already done" % steps.len())
         } else {
-            tr!("{changed} of {steps} steps ran, the others were done already", changed, steps = steps.len())
+            tr!("{changed} of {steps} steps ran, the others were already done", changed, steps = steps.len())
         };
         Ok(Outcome::Done.because(why))
     }

@@ -23,13 +23,13 @@ impl Engine {
         let error = match undone.await {
             Ok(()) => {
                 self.state(&id, StepState::Undone);
-                return tr!("{id} failed and was undone; the hosts are as before the step", id);
+                return tr!("{id} failed and was rolled back; the hosts are back in their previous state", id);
             }
             Err(StepError::Failed { doing, error, .. }) => format!("{doing}: {error}"),
             Err(StepError::RunLog(e)) => e.to_string(),
         };
         self.state(&id, StepState::Failed(error.clone()));
-        tr!("undo of {id} is incomplete: {error}; fix this, then run banister undo", id, error)
+        tr!("the rollback of {id} is incomplete: {error}; fix this, then run banister undo", id, error)
     }
 
     /// Returns the reason why a failed step can't be undone now.

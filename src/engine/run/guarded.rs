@@ -46,7 +46,8 @@ fn proposal(purpose: Purpose, plan: &Plan) -> Proposal {
 
 fn show(doubt: &Doubt, plan: &mut Plan) {
     plan.warn(tr!(
-        "{thing} was changed after the run, and its run log has no checksums: the undo reverses that change, too",
+        "{thing} was changed after the run, and the run log has no checksums, so the rollback also \
+         reverts that change",
         thing = doubt.thing
     ));
     if let (Thing::File { host, path }, Some((now, restored))) = (&doubt.thing, &doubt.texts) {
@@ -83,7 +84,7 @@ impl Engine {
             self.review(first, &mut whole, true).await
         };
         let Err(error) = review.await else { return Ok(()) };
-        Err(self.report_refusal(&error).because(tr!("nothing was undone: {why}", why = summary(&error))))
+        Err(self.report_refusal(&error).because(tr!("nothing was rolled back: {why}", why = summary(&error))))
     }
 
     /// Fails if anything stays worse than before the run.

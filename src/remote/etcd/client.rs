@@ -243,7 +243,7 @@ impl EtcdApi {
     pub async fn move_leader(&self, to: u64) -> Result<(), EtcdError> {
         let seen = self.look().await?;
         let Some(leader) = seen.leader() else {
-            return Err(EtcdError::NoLeader { why: trs!("the members have no common leader").into() });
+            return Err(EtcdError::NoLeader { why: trs!("the members disagree about the leader").into() });
         };
         if leader == to {
             return Ok(());

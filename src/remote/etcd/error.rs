@@ -19,7 +19,7 @@ use Refusal::{AlreadyMember, Leader, LearnerNotInSync, NoPermission, NoSuchMembe
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EtcdError {
     /// Contains the error of each host that was asked.
-    #[error("{}", tr!("no etcd member answered: {tried}", tried = tried.iter().map(ToString::to_string).collect::<Vec<_>>().join(" | ")))]
+    #[error("{}", tr!("no etcd member responded: {tried}", tried = tried.iter().map(ToString::to_string).collect::<Vec<_>>().join(" | ")))]
     NoAnswer { tried: Vec<EtcdError> },
     /// Our own certificate is not valid, so no member was asked.
     #[error("{}", tr!("etcd: {what}", what = _0))]
@@ -32,7 +32,7 @@ pub enum EtcdError {
     /// The connection broke during the call.
     #[error("{}", tr!("{host}: lost the connection to etcd during {what} ({why}); check the member list before you continue", host, what, why))]
     Lost { host: HostName, what: &'static str, why: String },
-    #[error("{}", tr!("{host}: etcd did not answer {what} within {seconds} s; check the member list before you continue", host, what, seconds))]
+    #[error("{}", tr!("{host}: etcd did not respond to {what} within {seconds} s; check the member list before you continue", host, what, seconds))]
     Timeout { host: HostName, what: &'static str, seconds: u64 },
     /// etcd refused the request with this message. `unknown` says whether the change may have happened anyway.
     #[error("{}", tr!("{host}: {what} refused: {why}; {fix}", host, what, why, fix))]
@@ -52,7 +52,8 @@ pub enum EtcdError {
     #[error("{}", tr!("member {id} is not in the member list; check the list again", id = format_args!("{id:x}")))]
     NoSuchMember { id: u64 },
     /// The leader is unknown, or runs on an unknown host.
-    #[error("{}", tr!("{why}, so banister cannot move the leader; wait until a host in the cluster file has the leader", why))]
+    #[error("{}", tr!("{why}, so banister cannot transfer leadership; wait until the leader is on a host in the \
+         cluster file", why))]
     NoLeader { why: String },
     #[error("{}", tr!("the members have no common revision for a hash; compare them with `etcdctl endpoint status --cluster`"))]
     NoCommonRevision,
@@ -60,7 +61,7 @@ pub enum EtcdError {
     #[error("{}", tr!("{host} has no etcd address in the cluster file; add it there", host))]
     UnknownHost { host: HostName },
     /// The answer is incomplete or cannot be parsed.
-    #[error("{}", tr!("{host}: cannot parse etcd's answer to {what}: {why}; compare the etcd versions of the members", host, what, why))]
+    #[error("{}", tr!("{host}: cannot parse etcd's response to {what}: {why}; compare the etcd versions of the members", host, what, why))]
     Unexpected { host: HostName, what: &'static str, why: String },
 }
 
@@ -165,7 +166,11 @@ const REFUSED: [Message; 14] = [
 
 /// Messages after which the change may have happened anyway.
 const UNSURE: [Message; 5] = [
-    (Other, "leader transfer took too long", mark!("the leader may have moved anyway: check which member leads")),
+    (
+        Other,
+        "leader transfer took too long",
+        mark!("leadership may have been transferred anyway: check which member is the leader"),
+    ),
     (Leader, "leader changed", mark!("the leader changed during the request: check the members before you try again")),
     (Leader, "no leader", mark!("etcd has no quorum: start the stopped members first")),
     (Other, "request timed out", mark!("the change may have happened anyway: check the members before you continue")),

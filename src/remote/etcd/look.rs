@@ -111,7 +111,7 @@ impl EtcdApi {
             match self.route_to(host.as_ref(), &client_urls, asked) {
                 Ok(route) if self.access.dead.contains(&member.id()) => {
                     let status = crate::remote::timeout(STILL_DEAD, self.status(&route, no_quorum)).await;
-                    status.ok().and_then(Result::ok).ok_or_else(|| trs!("no answer").to_owned())
+                    status.ok().and_then(Result::ok).ok_or_else(|| trs!("no response").to_owned())
                 }
                 Ok(route) => {
                     let mut status = self.status(&route, no_quorum).await;
@@ -277,7 +277,7 @@ fn compare(lists: &[Listed]) -> Option<(&Listed, Vec<Differing>)> {
 /// Describes the first difference.
 fn difference(list: &Listed, most: &Listed) -> String {
     if list.cluster_id != most.cluster_id {
-        return tr!("it belongs to another etcd cluster ({id})", id = format_args!("{:x}", list.cluster_id));
+        return tr!("it belongs to a different etcd cluster ({id})", id = format_args!("{:x}", list.cluster_id));
     }
     let entries = list.entries();
     let usual = most.entries();

@@ -36,7 +36,7 @@ impl Member {
     pub fn why_unhealthy(&self) -> String {
         match &self.status {
             Err(e) => e.clone(),
-            Ok(s) if s.leader == 0 => trs!("it sees no leader").into(),
+            Ok(s) if s.leader == 0 => trs!("it reports no leader").into(),
             Ok(s) if !s.errors.is_empty() => s.errors.join(", "),
             Ok(_) if !self.started() => trs!("it has not started").into(),
             Ok(_) => trs!("healthy").into(),

@@ -14,10 +14,11 @@ pub enum KubeError {
     #[error("{}", tr!("the API on {at}: {what}: {error}", at, what, error))]
     Tls { at: String, what: String, error: Box<TlsError>, unknown: bool },
     /// The apiserver answered with an error status. Its message is cleaned.
-    #[error("{}", tr!("the API on {at} answers {what} with {status}: {message}; {fix}", at, what, status, message, fix))]
+    #[error("{}", tr!("the API on {at} responded to {what} with {status}: {message}; {fix}", at, what, status, message, fix))]
     Refused { at: String, what: String, status: u16, message: String, fix: &'static str },
     /// The answer cannot be parsed. The reason never contains its text, which may be secret.
-    #[error("{}", tr!("the API on {at}: cannot parse the answer to {what} ({why}); compare it with the output of `kubectl get --raw`", at, what, why))]
+    #[error("{}", tr!("the API on {at}: cannot parse the response to {what} ({why}); compare it with the output of \
+         `kubectl get --raw`", at, what, why))]
     Answer { at: String, what: String, why: String },
     /// The kubeconfig cannot be used. `place` is its host and path.
     #[error("{place}: {why}")]
@@ -69,7 +70,7 @@ fn fix(status: u16) -> &'static str {
         403 => trs!("use the kubeconfig of a cluster administrator"),
         404 => trs!("check the name in the cluster file"),
         409 => trs!("another client changed it at the same time: run again"),
-        400 | 415 | 422 => trs!("compare the object with those of the existing masters in kubectl"),
+        400 | 415 | 422 => trs!("use kubectl to compare the object with those of the existing masters"),
         _ => trs!("check the apiserver's log and etcd, then run again"),
     }
 }

@@ -38,7 +38,7 @@ impl<T> Listing<T> {
             }
             self.read_page(api).await?;
         }
-        Err(api.unreadable(&self.path, tr!("the list does not end")))
+        Err(api.unreadable(&self.path, tr!("the paginated list never ends")))
     }
 }
 

@@ -257,7 +257,7 @@ impl Do {
                 tr!("run a temporary single-node etcd on {peer_url}", peer_url)
             }
             Self::EndContainer { container } => {
-                tr!("end container {name} of pod {pod}", name = container.name, pod = container.pod)
+                tr!("stop container {name} of pod {pod}", name = container.name, pod = container.pod)
             }
             Self::RestartContainer { container } => format!("docker restart {container}"),
             Self::RestartPod { manifest, program, .. } => tr!(
@@ -265,7 +265,7 @@ impl Do {
                 program = program.name(),
                 manifest = manifest.display()
             ),
-            Self::UnparkManifest { manifest } => tr!("restore the name of {manifest}", manifest = manifest.display()),
+            Self::UnparkManifest { manifest } => tr!("rename {manifest} back", manifest = manifest.display()),
             Self::StopPods => trs!("stop and remove all containers that kubelet created").into(),
             Self::PullImage { image, .. } => tr!("pull image {image}", image),
             Self::RemoveImage { image, .. } => tr!("remove image {image}", image),

@@ -154,7 +154,7 @@ impl Look {
         match self {
             Self::Facts { .. } => trs!("read system information").into(),
             Self::ReadFile { path } => tr!("read {path}", path = path.display()),
-            Self::FindDatabases { .. } => tr!("search for data and snapshots of etcd"),
+            Self::FindDatabases { .. } => tr!("search for etcd data and snapshots"),
             Self::ReadSecret { path } | Self::ReadParts { path, .. } => {
                 tr!("read {path} (into memory only)", path = path.display())
             }
@@ -172,10 +172,10 @@ impl Look {
             }
             Self::FollowLog { unit, .. } => tr!("follow the journal of {unit}.service", unit),
             Self::PortsMissing { ports } => tr!("check whether TCP ports {ports} are open", ports = join(ports)),
-            Self::FindPrograms { programs } => tr!("find programs: {programs}", programs = programs.join(", ")),
-            Self::FirewallRules => trs!("read the rules of the firewall").into(),
+            Self::FindPrograms { programs } => tr!("find binaries: {programs}", programs = programs.join(", ")),
+            Self::FirewallRules => trs!("read the firewall rules").into(),
             Self::Proxies => tr!("list processes: {programs}", programs = "nginx, haproxy"),
-            Self::KubeadmPhases => trs!("ask kubeadm for its phases").into(),
+            Self::KubeadmPhases => trs!("list the phases that kubeadm supports").into(),
             Self::NodeSetup { .. } => trs!("check the container runtime, its images and the kernel settings").into(),
             Self::EtcdVersion { bin } => tr!("read the version of {bin}/etcd", bin = bin.display()),
             Self::SnapshotStatus { path, .. } => tr!("read the status of snapshot {path}", path = path.display()),
@@ -183,7 +183,7 @@ impl Look {
                 let names: Vec<_> = programs.iter().map(|p| p.name()).collect();
                 tr!("list processes: {programs}", programs = names.join(", "))
             }
-            Self::Holders { .. } => trs!("list the processes that mount or name certificates").into(),
+            Self::Holders { .. } => trs!("list the processes that mount or reference certificates").into(),
             Self::Accounts { keys } => tr!("look up the users and groups {keys}", keys = keys.join(", ")),
             Self::Owners { .. } => tr!("list the owners of the files to copy"),
             Self::Homes => trs!("read the home directories").into(),
@@ -205,10 +205,10 @@ impl Look {
             Self::StoredHosts { database } => tr!("search {path} for members and nodes", path = database.display()),
             Self::StoredMember { data, .. } => tr!("read the member ID in {path}", path = data.display()),
             Self::Addresses => trs!("list the IP addresses").into(),
-            Self::BalancerComplaints { balancer } => tr!("test the files of {name}", name = balancer.name()),
+            Self::BalancerComplaints { balancer } => tr!("test the configuration of {name}", name = balancer.name()),
             Self::Resolve { name } => tr!("resolve {name}", name),
             Self::Several { looks, .. } => looks.iter().map(Self::summary).collect::<Vec<_>>().join("; "),
-            Self::Idle => trs!("wait for earlier commands to end").into(),
+            Self::Idle => trs!("wait for earlier commands to finish").into(),
         }
     }
 }

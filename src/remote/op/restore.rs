@@ -145,7 +145,7 @@ impl RestoreOp {
 
     pub(super) fn summary(&self) -> String {
         match self {
-            Self::CopyTools { .. } => tr!("copy etcd's programs out of its image"),
+            Self::CopyTools { .. } => tr!("copy the etcd binaries from the image"),
             Self::SnapshotOfData { member, .. } => {
                 tr!("save a snapshot from a copy of {path}", path = member.display())
             }
@@ -156,9 +156,9 @@ impl RestoreOp {
             Self::WriteRevision { .. } => tr!("raise the revision, if this etcd's tools cannot"),
             Self::DropStaged { data } => tr!("remove {path} and its contents", path = staged(data).display()),
             Self::Place { data, .. } => {
-                tr!("use the restored data; the old data stays in {path}", path = data.display())
+                tr!("switch to the restored data, and keep the old data in {path}", path = data.display())
             }
-            Self::Unplace { data, .. } => tr!("use the old data in {path} again", path = data.display()),
+            Self::Unplace { data, .. } => tr!("switch back to the old data in {path}", path = data.display()),
             Self::EndProcess { program, .. } => tr!("stop {name}", name = program.name()),
             Self::KillUnit { unit } => format!("systemctl disable {unit}.service, systemctl kill {unit}.service"),
             Self::LaunchUnit { unit } => format!("systemctl start {unit}.service"),

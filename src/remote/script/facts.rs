@@ -98,12 +98,14 @@ const LARGEST: usize = 4 << 20;
 pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Result<Facts, String> {
     if stdout.len() > LARGEST {
         return Err(tr!(
-            "the answer is larger than {size} MiB; check the host for an unusual number of IP addresses",
+            "the response is larger than {size} MiB; check the host for an unusual number of IP addresses",
             size = LARGEST >> 20
         ));
     }
     if stdout.lines().next_back().is_none_or(|l| l.trim() != "end=1") {
-        return Err(tr!("the answer is incomplete; run again, and check the host for a full disk or killed processes"));
+        return Err(tr!(
+            "the response is incomplete; run again, and check the host for a full disk or killed processes"
+        ));
     }
     let mut facts = Facts::default();
     let mut clocks = Vec::new();
@@ -149,7 +151,7 @@ pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Res
         }
     }
     let missing =
-        |what: &str| tr!("the answer does not contain {what}; check that `id` and `date` work on the host", what);
+        |what: &str| tr!("the response does not contain {what}; check that `id` and `date` work on the host", what);
     facts.uid = uid.ok_or_else(|| missing(trs!("the user ID")))?;
     facts.clock_offset_ms = offset(&clocks, asked_at, answered_at).ok_or_else(|| missing(trs!("the clock")))?;
     let took = clocks.iter().max().zip(clocks.iter().min()).map_or(0, |(last, first)| last - first);

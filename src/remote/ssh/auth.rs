@@ -121,7 +121,7 @@ impl<'a> Login<'a> {
     pub fn judge<E>(&mut self, result: Result<Result<AuthResult, E>, Elapsed>) -> Result<Option<bool>, Stop> {
         match result {
             Err(_) => {
-                self.tried.push(tr!("no answer within {deadline} s", deadline = STEP.as_secs()));
+                self.tried.push(tr!("no response within {deadline} s", deadline = STEP.as_secs()));
                 Err(Stop::Refused(self.why()))
             }
             Ok(Ok(AuthResult::Success)) => Ok(Some(true)),
@@ -138,8 +138,11 @@ impl<'a> Login<'a> {
             return Stop::Impatient;
         }
         self.tried.push(
-            trs!("the host closed the connection (if it got too many keys, set the right one as `ssh.identity_file`)")
-                .into(),
+            trs!(
+                "the host closed the connection (if too many keys were offered, set the right one as \
+                 `ssh.identity_file`)"
+            )
+            .into(),
         );
         Stop::Refused(self.why())
     }
@@ -211,7 +214,7 @@ impl<'a> Login<'a> {
                 };
                 // Uses a new connection, because an agent answers one session at a time.
                 let Ok(Ok(mut agent)) = timeout(AGENT_LISTS, AgentClient::connect_uds(path)).await else {
-                    self.tried.push(tr!("{label}: the agent does not answer", label));
+                    self.tried.push(tr!("{label}: the agent does not respond", label));
                     return Ok(None);
                 };
                 if let Some(binding) = self.handle.agent_session_binding() {

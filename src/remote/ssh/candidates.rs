@@ -151,7 +151,7 @@ impl Candidates {
         self.notes.push(match listed.await {
             Ok(Ok(all)) => return all,
             Ok(Err(e)) => tr!("agent: {e}", e),
-            Err(_) => tr!("agent: no answer within {deadline} s", deadline = AGENT_LISTS.as_secs()),
+            Err(_) => tr!("agent: no response within {deadline} s", deadline = AGENT_LISTS.as_secs()),
         });
         Vec::new()
     }

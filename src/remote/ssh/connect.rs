@@ -80,7 +80,7 @@ pub(super) async fn open(shared: &Shared, to: &Endpoint, told: bool) -> Result<S
     Err(to.refused(
         settings,
         tr!("the host closed the connection before you answered"),
-        tr!("answer faster, or use `ssh-add`"),
+        tr!("respond to the prompt sooner, or use `ssh-add`"),
     ))
 }
 
@@ -200,7 +200,7 @@ async fn attempt(shared: &Shared, to: &Endpoint, started: Instant, told: bool) -
     match Box::pin(Login::new(&mut handle, shared, to, settings).run()).await {
         Ok(Done { method, one_time }) => {
             if timeout(Duration::from_secs(FIRST_ANSWER), handle.send_ping()).await.is_err() {
-                return Err(unreachable(to, settings, tr!("no answer within {deadline} s", deadline = FIRST_ANSWER)));
+                return Err(unreachable(to, settings, tr!("no response within {deadline} s", deadline = FIRST_ANSWER)));
             }
             let _ = limit.set(settings.keepalives);
             let via = bastion.map(|b| b.name.to_string());
@@ -234,7 +234,7 @@ fn handshake_words(e: &Error) -> String {
             kind = format_args!("{kind:?}"),
             theirs = theirs.join(", ")
         ),
-        Error::Version => trs!("the program on this port is not sshd").into(),
+        Error::Version => trs!("the service on this port is not sshd").into(),
         Error::HUP | Error::Disconnect | Error::IO(_) => {
             trs!("the connection was closed during the handshake (check MaxStartups, hosts.deny and firewalls)").into()
         }
@@ -294,20 +294,23 @@ pub(super) fn tunnel_words(e: &NotOpened) -> String {
 }
 
 pub(super) fn slow_words(deadline: Duration) -> String {
-    tr!("no answer within {deadline} s; check the address and the firewalls", deadline = deadline.as_secs())
+    tr!("no response within {deadline} s; check the address and the firewalls", deadline = deadline.as_secs())
 }
 
 /// `why` is the host's message, or empty.
 pub(super) fn failure_words(why: &str) -> String {
     if why.is_empty() {
-        return trs!("the connection failed; check that a program listens on this port").into();
+        return trs!("the connection failed; check that a process is listening on this port").into();
     }
-    tr!("{why}; check that a program listens on this port and that no firewall blocks it", why = why.to_lowercase())
+    tr!(
+        "{why}; check that a process is listening on this port and that no firewall blocks it",
+        why = why.to_lowercase()
+    )
 }
 
 /// Each address of a name has its own deadline: often only one of IPv4 and IPv6 works.
 async fn tcp(to: &Resolved) -> Result<TcpStream, String> {
-    let late = || tr!("no answer within {deadline} s", deadline = to.tcp.as_secs());
+    let late = || tr!("no response within {deadline} s", deadline = to.tcp.as_secs());
     let found = timeout(to.tcp, lookup_host((to.host.as_str(), to.port))).await.map_err(|_| late())?;
     let mut why = late();
     for address in found.map_err(|e| tr!("its name cannot be resolved ({e})", e))? {
@@ -330,7 +333,7 @@ fn words(e: &std::io::Error) -> String {
         std::io::ErrorKind::HostUnreachable => trs!("no route to the host").into(),
         std::io::ErrorKind::NetworkUnreachable => trs!("no route to its network").into(),
         _ if e.raw_os_error() == Some(rustix::io::Errno::MFILE.raw_os_error()) => {
-            tr!("this machine allows too few open files; raise `ulimit -Hn` above the number of hosts")
+            tr!("the open file limit on this machine is too low; raise `ulimit -Hn` above the number of hosts")
         }
         _ => e.to_string(),
     }

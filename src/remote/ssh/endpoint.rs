@@ -194,7 +194,7 @@ impl Endpoint {
         let mut via = None;
         for (before, text) in jumps.iter().enumerate() {
             let (host, mut own) = settings::parse_bastion(text, &shared.all)
-                .ok_or_else(|| unusable(tr!("`{text}` is not a bastion; write [user@]host[:port]", text)))?;
+                .ok_or_else(|| unusable(tr!("`{text}` is not a valid bastion; use [user@]host[:port]", text)))?;
             own.jump = (before > 0).then(|| jumps[..before].join(","));
             chain = format!("{chain},{text}");
             let hops = self.hops + 1 + before;

@@ -190,7 +190,7 @@ async fn receive(
 }
 
 const HELD_OPEN: &str =
-    mark!("it ended, but a process that it started keeps its output open; check the processes on the host");
+    mark!("it exited, but a child process is keeping its output open; check the processes on the host");
 
 /// Destination of standard output.
 enum Sink {

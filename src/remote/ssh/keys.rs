@@ -36,7 +36,7 @@ fn form(text: &str) -> Result<Form, Why> {
     if ["ssh-", "ecdsa-", "sk-"].iter().any(|p| head.starts_with(p)) {
         return PublicKey::from_openssh(head.lines().next().unwrap_or_default().trim())
             .map(Form::PublicOnly)
-            .map_err(|e| tr!("is a public key that cannot be read ({e}); use the file of the private key", e));
+            .map_err(|e| tr!("is a public key that cannot be read ({e}); use the private key file", e));
     }
     if has("-----BEGIN OPENSSH PRIVATE KEY-----") {
         let key = PrivateKey::from_openssh(head).map_err(|e| tr!("is damaged ({e}); restore it from a backup", e))?;
@@ -62,7 +62,7 @@ fn form(text: &str) -> Result<Form, Why> {
         return Ok(Form::Locked(None));
     }
     if !ppk && !has("PRIVATE KEY-----") {
-        return Err(trs!("is not a private key; use the file of the private key").into());
+        return Err(trs!("is not a private key; use the private key file").into());
     }
     decode_secret_key(head, None)
         .map(|key| Form::Open(Arc::new(key)))
@@ -128,7 +128,7 @@ impl KeyFiles {
         let result = match form(&text)? {
             // The file can be replaced later.
             Form::Open(key) => return Ok(key),
-            Form::PublicOnly(_) => return Err(trs!("is a public key; use the file of the private key").into()),
+            Form::PublicOnly(_) => return Err(trs!("is a public key; use the private key file").into()),
             Form::Locked(_) => {
                 let key = ask(questions, path, &text).await?;
                 key.ok_or(trs!("needs a passphrase, but none was entered; load the key with `ssh-add`").to_owned())
@@ -161,7 +161,10 @@ async fn ask(questions: &Questions, path: &Path, text: &str) -> Result<Option<Ar
             return Ok(Some(Arc::new(key)));
         }
     }
-    Err(tr!("did not open with any of {attempts} passphrases; load the key with `ssh-add`", attempts = ATTEMPTS))
+    Err(tr!(
+        "could not be decrypted after {attempts} passphrase attempts; load the key with `ssh-add`",
+        attempts = ATTEMPTS
+    ))
 }
 
 async fn read(path: &Path) -> Result<Option<String>, Why> {

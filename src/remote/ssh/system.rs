@@ -124,7 +124,7 @@ impl System {
         match dialog.during((shared, endpoint, to), LOGIN, until_begin(&mut master.read)).await {
             Ok(Ok(_)) => Ok(Self { client, socket, _master: Some((master, dir)) }),
             Ok(Err(_)) => Err(dialog.said().await),
-            Err(_) => Err(tr!("no answer within {deadline} s", deadline = LOGIN.as_secs())),
+            Err(_) => Err(tr!("no response within {deadline} s", deadline = LOGIN.as_secs())),
         }
     }
 

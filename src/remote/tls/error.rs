@@ -33,7 +33,8 @@ pub enum TlsError {
     /// The connection ended too early.
     #[error("{}", tr!("the server closed the connection during {during}; check its log", during))]
     Closed { during: &'static str },
-    #[error("{}", tr!("{during} did not finish within {seconds} s; the server accepts connections but does not answer: check its log and load", during, seconds))]
+    #[error("{}", tr!("{during} did not finish within {seconds} s; the server accepts connections but does not \
+         respond: check its log and load", during, seconds))]
     Timeout { during: &'static str, seconds: u64 },
     /// The HTTP request or its answer is invalid.
     #[error("{}", tr!("HTTP: {why}", why))]
@@ -67,7 +68,7 @@ pub(super) fn failure(error: &io::Error, during: &'static str) -> TlsError {
             TlsError::Refused { alert: alert_words(*alert) }
         }
         Some(rustls::Error::AlertReceived(alert)) => TlsError::Handshake { why: alert_words(*alert) },
-        Some(rustls::Error::InvalidMessage(_)) => TlsError::Handshake { why: trs!("the answer is not TLS").into() },
+        Some(rustls::Error::InvalidMessage(_)) => TlsError::Handshake { why: trs!("the response is not TLS").into() },
         Some(other) => TlsError::Handshake { why: other.to_string() },
         None if closes(error) => TlsError::Closed { during },
         None => TlsError::Handshake { why: clean::line(&error.to_string()) },
@@ -83,7 +84,7 @@ fn closes(error: &io::Error) -> bool {
 const ABOUT_CERTIFICATES: [(Alert, &str); 10] = [
     (Alert::NoCertificate, ""),
     (Alert::BadCertificate, mark!("bad certificate (wrong CA, expired, or wrong address)")),
-    (Alert::UnsupportedCertificate, mark!("unsupported certificate (its usages lack clientAuth)")),
+    (Alert::UnsupportedCertificate, mark!("unsupported certificate (its usages do not include clientAuth)")),
     (Alert::CertificateRevoked, ""),
     (Alert::CertificateExpired, mark!("certificate expired")),
     (Alert::CertificateUnknown, ""),

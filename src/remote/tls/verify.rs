@@ -169,14 +169,18 @@ fn name_problem(info: &CertInfo, name: &ServerName<'_>) -> String {
     let wanted = name.to_str();
     if !info.sans.is_empty() {
         let names = info.sans.iter().map(San::to_string).collect::<Vec<_>>().join(", ");
-        return tr!("the certificate lacks {wanted}: its SANs are {names}; re-issue it with {wanted}", wanted, names);
+        return tr!(
+            "the certificate is not valid for {wanted}: its SANs are {names}; re-issue it with {wanted}",
+            wanted,
+            names
+        );
     }
     let common = info.subject.split(", ").find_map(|part| part.strip_prefix("CN="));
     if common.is_some_and(|cn| cn.eq_ignore_ascii_case(&wanted)) {
         return tr!("the certificate has {wanted} only in its subject; re-issue it with SANs", wanted);
     }
     tr!(
-        "the certificate lacks {wanted}: it has no SANs (subject {subject}); re-issue it with SANs",
+        "the certificate is not valid for {wanted}: it has no SANs (subject {subject}); re-issue it with SANs",
         wanted,
         subject = info.subject
     )

@@ -34,11 +34,11 @@ impl StepOn<Cluster> for External {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, _: bool, plan: &mut Plan) -> Result<()> {
         let Some(of) = cx.observed.database(follower(&cx.membership().await?)?) else {
-            return fail(tr!("etcd does not answer"));
+            return fail(tr!("etcd does not respond"));
         };
         plan.call_etcd(&cx.etcdctl(), StreamSnapshot { of, file: file(cx) });
         plan.warn(trs!(
-            "The local snapshot is a security risk: it has every Secret, so protect it like a private key."
+            "The local snapshot is a security risk: it contains every Secret, so protect it like a private key."
         ));
         Ok(())
     }

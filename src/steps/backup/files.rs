@@ -37,7 +37,7 @@ impl StepOn<Cluster> for Files {
                 Probe::Done(tr!("{hosts}: all files in {to} match their sources", hosts, to = to.display()))
             }
             Some(hosts) => Probe::Todo(tr!(
-                "{missing} of {of} existing masters have no backup yet",
+                "{missing} of {of} existing masters have no rollback copies yet",
                 missing = hosts.len(),
                 of = cx.answering().count()
             )),
@@ -54,7 +54,8 @@ impl StepOn<Cluster> for Files {
             plan.undo_run(&host, Do::RemoveTree { path: to.clone() });
         }
         plan.note(tr!(
-            "the backup stays in {to} on each master; only root can read it, because it contains private keys",
+            "the rollback copies are kept in {to} on each master; only root can read them, because they \
+             contain private keys",
             to = to.display()
         ));
         Ok(())

@@ -43,7 +43,7 @@ impl Prune {
     async fn expected(&self, cx: &Ctx, series: &Series) -> Result<Listed> {
         let members = cx.membership().await?;
         let Some(host) = members.members.iter().filter(|one| one.in_quorum()).find_map(|one| one.host.as_ref()) else {
-            return fail(trs!("no host that answers over SSH has a voter with quorum"));
+            return fail(trs!("none of the hosts that are reachable over SSH runs a voter with quorum"));
         };
         let mut summary = self.new.summary(cx, series, host).await?;
         let last_keys = series.beside.first().and_then(|last| last.summary.ca_keys.clone());
@@ -71,11 +71,11 @@ fn lacks_keys(objects: &str) -> Finding {
 fn exceptions(Retention { of_other_history, with_ca_keys, damaged, .. }: &Retention) -> Vec<String> {
     let mut lines = Vec::new();
     if !of_other_history.is_empty() {
-        lines.push(tr!("{n} backup of a different history is kept"
-            | "{n} backups of a different history are kept" % of_other_history.len()));
+        lines.push(tr!("{n} backup from a different etcd history is kept"
+            | "{n} backups from a different etcd history are kept" % of_other_history.len()));
     }
     if !with_ca_keys.is_empty() {
-        lines.push(tr!("kept because the newer backups lack a CA key: {names}", names = names(with_ca_keys)));
+        lines.push(tr!("kept because the newer backups are missing a CA key: {names}", names = names(with_ca_keys)));
     }
     if !damaged.is_empty() {
         lines.push(tr!("damaged, and therefore not counted: {names}", names = names(damaged)));
@@ -114,13 +114,13 @@ impl StepOn<Cluster> for Prune {
             // A blocked probe would also prevent the backup. The safety check refuses after it is saved.
             State::Suspect(suspicion) => Probe::Todo(suspicion.to_string()),
             State::Undecryptable(objects) => Probe::Blocked(vec![lacks_keys(objects)]),
-            State::KeepsAll => Probe::Done(tr!("a backup from the menu deletes no others")),
+            State::KeepsAll => Probe::Done(tr!("a backup started from the menu does not delete older backups")),
             State::Decided { keep, retention } if retention.expired.is_empty() => {
                 let mut lines = exceptions(retention);
-                lines.insert(0, tr!("no more backups than --keep {keep}", keep));
+                lines.insert(0, tr!("the number of backups is within --keep {keep}", keep));
                 Probe::Done(lines.join("; "))
             }
-            State::Decided { keep, .. } => Probe::Todo(tr!("more backups than --keep {keep}", keep)),
+            State::Decided { keep, .. } => Probe::Todo(tr!("the number of backups exceeds --keep {keep}", keep)),
         }
     }
 
@@ -133,7 +133,7 @@ impl StepOn<Cluster> for Prune {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, state: State, plan: &mut Plan) -> Result<()> {
         let State::Decided { retention, .. } = state else { return Ok(()) };
-        plan.warn(tr!("deletes for good: {names}", names = names(&retention.expired)));
+        plan.warn(tr!("permanently deletes: {names}", names = names(&retention.expired)));
         for line in exceptions(&retention) {
             plan.note(line);
         }

@@ -64,7 +64,7 @@ pub(super) fn no_space(host: Option<&HostName>, dir: &Path, free: u64, needed: u
 async fn choose_source(cx: &Ctx) -> Result<State> {
     let seen = cx.membership().await?;
     let no_source = |what: &str| {
-        let why = trs!("A backup of old or wrong data must not take the place of a good one.");
+        let why = trs!("A backup of stale or incorrect data must not replace a good one.");
         Ok(State::Blocked(vec![Finding::block(
             None,
             what,
@@ -73,7 +73,7 @@ async fn choose_source(cx: &Ctx) -> Result<State> {
         )]))
     };
     if seen.alarms.iter().any(|alarm| alarm.kind == "CORRUPT") {
-        return no_source(&tr!("alarm {kind} is on", kind = "CORRUPT"));
+        return no_source(&tr!("alarm {kind} is active", kind = "CORRUPT"));
     }
     let reached = cx.cluster.members().filter(|node| cx.observed.host(&node.name).is_some());
     let mut members: Vec<_> = reached.filter_map(|node| Some((node, cx.member(&seen, node)?))).collect();
@@ -92,7 +92,7 @@ async fn choose_source(cx: &Ctx) -> Result<State> {
         }
     }
     if full.is_empty() {
-        return no_source(trs!("no host that answers over SSH has a voter with quorum"));
+        return no_source(trs!("none of the hosts that are reachable over SSH runs a voter with quorum"));
     }
     Ok(State::Blocked(full))
 }
@@ -115,7 +115,7 @@ async fn read_masters(cx: &Ctx, contents: &mut Contents, plan: &mut Plan) -> Res
         let host = &node.name;
         let seen = cx.observed.host(host);
         if seen.is_none() {
-            plan.warn(tr!("{host} does not answer, so the backup lacks its files", host));
+            plan.warn(tr!("{host} is unreachable, so its files are not in the backup", host));
         }
         if !saved.too_large.is_empty() {
             let paths = join(saved.too_large.iter().map(|path| path.display()));
@@ -209,7 +209,7 @@ impl StepOn<Cluster> for Save {
         plan.run(host, Do::RemoveTree { path: dir.clone() });
         plan.undo_run(host, Do::RemoveTree { path: dir });
         if self.encrypt_to.is_empty() {
-            plan.warn(trs!("the backup has all Secrets and keys, and is not encrypted: see --encrypt-to"));
+            plan.warn(trs!("the backup contains all Secrets and keys, and is not encrypted: see --encrypt-to"));
         } else {
             plan.note(tr!("encrypted to {keys}", keys = join(&self.encrypt_to)));
         }

@@ -156,7 +156,7 @@ impl StepOn<Cluster> for Snapshot {
         plan.add(FetchFile { from: host.clone(), path: path.clone(), local });
         plan.undo_run(host, Do::RemoveFiles { paths: vec![path] });
         plan.warn(trs!(
-            "The local snapshot is a security risk: it has every Secret, so protect it like a private key."
+            "The local snapshot is a security risk: it contains every Secret, so protect it like a private key."
         ));
         Ok(())
     }

@@ -85,10 +85,10 @@ impl StepOn<Node> for Leave {
         if !programs.is_empty() {
             Probe::Todo(tr!("not stopped yet: {programs}", programs))
         } else if seen.edits.is_empty() {
-            Probe::Done(tr!("it runs no balancer of the API"))
+            Probe::Done(tr!("it does not run an API load balancer"))
         } else {
             Probe::Todo(tr!(
-                "these have an old list of masters: {old}",
+                "the list of masters is out of date in: {old}",
                 old = join(seen.edits.iter().map(ListEdit::name))
             ))
         }
@@ -102,9 +102,9 @@ impl StepOn<Node> for Leave {
             if !balancers.all().any(|setup| setup.host != node.name && can_hold(setup)) {
                 findings.push(Finding::block(
                     Some(&node.name),
-                    tr!("no master that stays can hold the virtual IP {address}", address = ip.address),
+                    tr!("no remaining master can hold the virtual IP {address}", address = ip.address),
                     trs!("Clients that use it cannot reach the API."),
-                    trs!("start keepalived or kube-vip on a master that stays, then run again"),
+                    trs!("start keepalived or kube-vip on one of the remaining masters, then run again"),
                 ));
             }
         }
@@ -149,7 +149,7 @@ impl StepOn<Node> for Leave {
         }
         if holds(&seen.balancers, node) {
             plan.view.unavailable = Some(tr!(
-                "the virtual IP, for about 2 s: new connections wait, and long ones such as watches break and start again"
+                "the virtual IP, for about 2 s: new connections wait, and long-lived ones such as watches reconnect"
             ));
         } else {
             plan.view.risk = Risk::Reversible;

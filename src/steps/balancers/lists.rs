@@ -65,9 +65,12 @@ impl StepOn<Cluster> for Lists {
 
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Outdated) -> Probe {
         if seen.edits.is_empty() {
-            return Probe::Done(tr!("the balancers on the masters have the right lists"));
+            return Probe::Done(tr!("the load balancers on the masters are up to date"));
         }
-        Probe::Todo(tr!("these have an old list of masters: {old}", old = join(seen.edits.iter().map(ListEdit::name))))
+        Probe::Todo(tr!(
+            "the list of masters is out of date in: {old}",
+            old = join(seen.edits.iter().map(ListEdit::name))
+        ))
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Outdated, plan: &mut Plan) -> Result<()> {

@@ -221,7 +221,7 @@ impl StepOn<Node> for Start {
             return Probe::Todo(tr!("not set up yet: {missing}", missing));
         }
         let running = seen.balancers.all().filter(|setup| setup.host == node.name).map(|setup| setup.balancer.name());
-        Probe::Done(tr!("running, also after a reboot: {programs}", programs = join(running)))
+        Probe::Done(tr!("running and enabled at boot: {programs}", programs = join(running)))
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: NewBalancers, plan: &mut Plan) -> Result<()> {
@@ -246,7 +246,7 @@ impl StepOn<Node> for Start {
             if let Some(why) = cx.missing(&serves).await?.pop() {
                 return fail(why);
             }
-            results.push(tr!("the API answers at {to}", to = serves.to));
+            results.push(tr!("the API responds at {to}", to = serves.to));
         }
         let served = cx.addresses_served(&seen.balancers).await?;
         results.extend(served.verify(&cx.remote).await.or_else(fail)?);

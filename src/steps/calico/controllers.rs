@@ -56,7 +56,7 @@ impl StepOn<Cluster> for Controllers {
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Deployment) -> Probe {
         match seen.behind {
             Some(_) => Probe::Todo(tr!("the list of members is out of date in {stale}", stale = NAME)),
-            None => Probe::Done(tr!("no controller of Calico has an old list of members")),
+            None => Probe::Done(tr!("no Calico controller has an outdated member list")),
         }
     }
 
@@ -69,7 +69,7 @@ impl StepOn<Cluster> for Controllers {
         if !self.offline.have_nodes {
             plan.wait(RolledOut { at: seen.at, object: path(cx), name: NAME.into() }, Duration::from_mins(3));
         }
-        plan.view.unavailable = Some(tr!("changes of network policies take effect some seconds later"));
+        plan.view.unavailable = Some(tr!("network policy changes are delayed by a few seconds"));
         Ok(())
     }
 }

@@ -21,7 +21,7 @@ pub const SECRET: About = About::new("calico.secret", Risk::Reversible, EtcdNeed
 pub const ENDPOINTS: About = About::new("calico.endpoints", Risk::Reversible, EtcdNeed::CanLoseOne);
 
 /// Message of each Calico step if there is nothing to do.
-pub(super) const NONE: &str = mark!("no Calico that stores its data in etcd");
+pub(super) const NONE: &str = mark!("no Calico installation uses etcd as its datastore");
 
 /// Directories with the settings of calicoctl and the CNI plugin.
 const SETTINGS: [&str; 2] = ["/etc/calico", "/etc/cni"];
@@ -152,7 +152,7 @@ async fn check_manifest(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<O
         return Ok(None);
     }
     let after = manifest::set_config_entry(text, ENTRY, &endpoints).map_err(|_| {
-        odd(trs!("has etcd_endpoints in a form that banister cannot edit; add the new members by hand"))
+        odd(trs!("has etcd_endpoints in a format that banister cannot edit; add the new members manually"))
     })?;
     Ok(Some(StaleFile { host: host.clone(), path: path.clone(), before: text.to_owned(), after }))
 }

@@ -55,8 +55,8 @@ impl StepOn<Cluster> for Reach {
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Agent) -> Probe {
         match seen.containers(cx) {
-            Some(_) => Probe::Todo(tr!("Calico finds its address by the route to a removed master")),
-            None => Probe::Done(tr!("no pod of Calico names a removed master")),
+            Some(_) => Probe::Todo(tr!("Calico autodetects its IP address from the route to a removed master")),
+            None => Probe::Done(tr!("no Calico pod refers to a removed master")),
         }
     }
 

@@ -148,7 +148,7 @@ impl StepOn<Cluster> for UpdateSecret {
                 None,
                 tr!("{path} cannot be read: {why}", path = place(cx), why),
                 trs!("Calico needs this certificate for etcd"),
-                trs!("put Calico's certificate for the key in `etcd-key` there, then run again"),
+                trs!("store the Calico certificate that matches `etcd-key` in the Secret, then run again"),
             )),
         };
         Ok(SecretState { at, found })
@@ -163,7 +163,7 @@ impl StepOn<Cluster> for UpdateSecret {
         match found {
             Found::Nothing => Probe::Done(crate::lang::words(NONE).into()),
             Found::Shared { held, file, .. } if held.fingerprint == file.fingerprint => Probe::Done(tr!(
-                "Secret {secret} has etcd's client certificate of {name}",
+                "Secret {secret} contains the etcd client certificate from {name}",
                 secret,
                 name = cx.source().name
             )),
@@ -176,7 +176,7 @@ impl StepOn<Cluster> for UpdateSecret {
             }
             // The other steps do not need it. The last step of a renewal reports it as a blocker.
             Found::Left(Finding { what, why, fix, .. }) => {
-                Probe::Done(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix))
+                Probe::Done(tr!("the renewal is incomplete: {what}; {why}; {fix}", what, why, fix))
             }
         }
     }

@@ -81,43 +81,54 @@ impl Obstacle {
             Self::CaExpires(at) if at < now() => (tr!("the CA {issuer} has expired", issuer), replace),
             Self::CaExpires(at) => (tr!("the CA {issuer} expires on {day}", issuer, day = day(at)), replace),
             Self::NoKey => (
-                tr!("no host that answers has the key of the CA {issuer}", issuer),
+                tr!("no reachable host has the key of the CA {issuer}", issuer),
                 trs!(
-                    "start the host that has the key, or copy it from a backup or the installer's machine next to the CA certificate on a master; if an external CA has the key, get the certificates there"
+                    "start the host that has the key, or copy it from a backup or the installer's machine into the \
+                     directory of the CA certificate on a master; if an external CA has the key, request the \
+                     certificates from that CA"
                 ),
             ),
             Self::ExternalCa => (
                 tr!("{issuer} is an external CA", issuer),
                 trs!(
-                    "create requests with `openssl x509 -x509toreq -copy_extensions copyall -in CERT -signkey KEY`, let this CA sign them, and replace the files; then run again for the restarts"
+                    "create signing requests with `openssl x509 -x509toreq -copy_extensions copyall -in CERT \
+                     -signkey KEY`, have this CA sign them, and replace the files; then run again to restart the \
+                     components"
                 ),
             ),
             Self::Unsupported => (
                 tr!("banister cannot verify the key type or signature of certificates from {issuer}", issuer),
                 trs!(
-                    "re-issue them by hand, with RSA 2048 or ECDSA P-256, and SHA-256; then run again for the restarts"
+                    "re-issue them manually, with RSA 2048 or ECDSA P-256, and SHA-256; then run again to restart \
+                     the components"
                 ),
             ),
             Self::Refused(Refusal::NotOfNode) => (
-                trs!("a worker uses a certificate that is not that of its node").into(),
+                trs!("a worker uses a certificate that does not belong to its node").into(),
                 trs!(
                     "check how it got there; then give the node a certificate for `system:node:NAME`, or renew this one by hand"
                 ),
             ),
             Self::Refused(Refusal::ShortLived) => (
                 trs!("a short-lived certificate does not belong to the control plane").into(),
-                trs!("get a new one from the person or program that has issued it"),
+                trs!("request a new one from the person or tool that issued it"),
             ),
             Self::File => (
                 trs!("banister cannot replace the certificate in a file").into(),
                 trs!(
-                    "check its content, run `chmod o-w` on it, and write `client-certificate-data` once and in one line"
+                    "check its content, run `chmod o-w` on it, and make sure that `client-certificate-data` \
+                     appears once, on a single line"
                 ),
             ),
             Self::SelfSigned => (
-                trs!("kubelet's settings name its self-signed certificate, so it does not make a new one").into(),
                 trs!(
-                    "replace certificate and key by hand, or take `tlsCertFile`, `tlsPrivateKeyFile` and their flags out of kubelet's settings; then run again"
+                    "kubelet is explicitly configured to use its self-signed certificate, so it will not generate \
+                     a new one"
+                )
+                .into(),
+                trs!(
+                    "replace the certificate and key manually, or remove `tlsCertFile`, `tlsPrivateKeyFile` and \
+                     their flags from the kubelet configuration; then run again"
                 ),
             ),
         };
@@ -138,13 +149,13 @@ impl Obstacle {
                 tr!("not renewed, because banister cannot verify their key type or signature: {files}", files)
             }
             Self::Refused(Refusal::NotOfNode) => {
-                tr!("not renewed, because they are on a worker and not those of its node: {files}", files)
+                tr!("not renewed, because they are on a worker but do not belong to its node: {files}", files)
             }
             Self::Refused(Refusal::ShortLived) => {
-                tr!("not renewed, because they were issued for a short time: {files}", files)
+                tr!("not renewed, because they are short-lived certificates: {files}", files)
             }
             Self::File => {
-                tr!("not renewed, because everyone can write them, or banister cannot edit them: {files}", files)
+                tr!("not renewed, because they are world-writable or banister cannot edit them: {files}", files)
             }
         }
     }

@@ -66,8 +66,8 @@ impl Foreign {
 
     pub fn finding(&self) -> Option<Finding> {
         let hosts = join(self.0.iter().map(|node| format!("{} ({})", node.name, node.address)));
-        let what = tr!("left out, because they do not have this cluster's CA: {hosts}", hosts);
-        let why = trs!("they can belong to another cluster");
+        let what = tr!("skipped, because they do not have this cluster's CA: {hosts}", hosts);
+        let why = trs!("they may belong to a different cluster");
         let fix = trs!("correct their addresses, or take them out of the cluster file, then run again");
         (!hosts.is_empty()).then(|| Finding::block(None, what, why, fix))
     }

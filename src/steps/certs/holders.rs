@@ -164,5 +164,5 @@ pub(super) fn remark(stale: &[Holding]) -> Option<String> {
         more => tr!("{names} and {more} more", names = join(all.iter().take(SHOWN)), more),
     };
     (!all.is_empty())
-        .then(|| tr!("restart these yourself, unless they read new certificates by themselves: {names}", names))
+        .then(|| tr!("restart these manually, unless they reload certificates automatically: {names}", names))
 }

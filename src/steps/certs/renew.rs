@@ -53,7 +53,9 @@ pub(in crate::steps) fn describe(
         notes.push(tr!("expires early, on {ca_to}, because its CA expires then", ca_to = day(ca_expires)));
     }
     if days != cx.cluster.lifetime_days {
-        notes.push(trs!("longer lifetime than before; `lifetime_days` in the cluster file sets another one").into());
+        notes.push(
+            trs!("the lifetime is longer than before; to change it, set `lifetime_days` in the cluster file").into(),
+        );
     }
     CertChange { notes, ..with_expiry(host, path, cert, ends.min(ca_expires)) }
 }
@@ -137,7 +139,7 @@ impl StepOn<Cluster> for Renew {
         let all = due + seen.valid.len();
         match seen.valid.iter().min() {
             _ if seen.is_hopeless => Probe::Blocked(seen.left.clone()),
-            _ if due > 0 => Probe::Todo(tr!("{due} of {all} certificates are due", due, all)),
+            _ if due > 0 => Probe::Todo(tr!("{due} of {all} certificates are due for renewal", due, all)),
             Some(days) => Probe::Done(tr!("{all} certificates are valid for at least {days} days", all, days)),
             None if seen.left.is_empty() => Probe::Todo(trs!("no certificate can be read").into()),
             None => Probe::Blocked(seen.left.clone()),
@@ -196,7 +198,7 @@ impl StepOn<Cluster> for Renew {
         plan.view.notes.extend(seen.skipped);
         let hosts = super::verify::silent_hosts(cx).into_iter().chain(self.foreign.finding());
         for Finding { what, why, fix, .. } in seen.left.into_iter().chain(hosts) {
-            plan.warn(tr!("not everything is renewed: {what}; {why}; {fix}", what, why, fix));
+            plan.warn(tr!("the renewal is incomplete: {what}; {why}; {fix}", what, why, fix));
         }
         for fault in faults::remaining(cx) {
             plan.warn(tr!("the renewal does not repair this fault: {fault}", fault = fault.headline()));

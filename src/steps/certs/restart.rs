@@ -74,7 +74,7 @@ impl<C: Condition> Pending<C> {
         let pods = self.pods.iter().map(|pod| (pod.name(), &pod.host));
         let old = join(components.chain(pods).map(|(name, host)| format!("{name} ({host})")));
         if !old.is_empty() {
-            Probe::Todo(tr!("these run with old certificates: {old}", old))
+            Probe::Todo(tr!("still running with old certificates: {old}", old))
         } else if self.missing.is_empty() {
             Probe::Done([&[done.to_owned()], &self.remarks[..]].concat().join("; "))
         } else {
@@ -91,9 +91,9 @@ impl<C: Condition> Pending<C> {
         let has_controllers = has(Program::ControllerManager) || has(Program::Scheduler);
         let parts = [
             has(Program::Apiserver).then_some(api),
-            has(Program::Kubelet).then_some(trs!("`kubectl logs` and `exec` on each node, for some seconds")),
+            has(Program::Kubelet).then_some(trs!("`kubectl logs` and `exec` on each node, for a few seconds")),
             (!self.pods.is_empty()).then_some(trs!(
-                "one of the listed static pods at a time, and a virtual IP that it holds, for some seconds"
+                "one of the listed static pods at a time, and any virtual IP that it holds, for a few seconds"
             )),
             has_controllers.then_some(trs!("the scheduler and the controllers, for about 20 s")),
         ];
@@ -206,7 +206,8 @@ impl StepOn<Cluster> for RestartNodes {
         let (pods, others): (Vec<_>, Vec<_>) = pods.into_iter().partition(|pod| pod.restart.is_some());
         let cut_off = (!cut_off.is_empty()).then(|| {
             tr!(
-                "these nodes use the API only through a master that does not answer, and their pods can be evicted until you start or replace it: {hosts}",
+                "these nodes connect to the API only through an unreachable master, and their pods may be \
+                 evicted until you start or replace it: {hosts}",
                 hosts = join(cut_off)
             )
         });
@@ -220,7 +221,7 @@ impl StepOn<Cluster> for RestartNodes {
     }
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
-        seen.probe(cx, trs!("the API answers, and the nodes are Ready"))
+        seen.probe(cx, trs!("the API responds, and the nodes are Ready"))
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
@@ -233,9 +234,9 @@ impl StepOn<Cluster> for RestartNodes {
             plan.warn(remark);
         }
         if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
-            plan.note(trs!("a kubelet with a self-signed serving certificate makes a new one, with a new key"));
+            plan.note(trs!("a kubelet with a self-signed serving certificate generates a new certificate and key"));
         } else {
-            plan.show_no_undo(trs!("not needed: it only restarts"));
+            plan.show_no_undo(trs!("not needed: it only restarts components"));
         }
         let is_kubelet = |stale: &&Stale| stale.daemon.program == Program::Kubelet;
         let kubelets: Vec<_> = seen.restarts.iter().filter(is_kubelet).map(|stale| stale.daemon.clone()).collect();
@@ -372,10 +373,7 @@ impl StepOn<Cluster> for RestartRest {
     }
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
-        seen.probe(
-            cx,
-            trs!("no restart is left to do, and each port of etcd and the API serves its current certificate"),
-        )
+        seen.probe(cx, trs!("no restarts are pending, and every etcd and API port serves its current certificate"))
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {

@@ -24,13 +24,13 @@ pub struct Verify {
 
 pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
     let hosts = join(cx.cluster.hosts().map(|node| &node.name).filter(|name| cx.observed.host(name).is_none()));
-    let what = tr!("left out, because they do not answer: {hosts}", hosts);
+    let what = tr!("skipped, because they are unreachable: {hosts}", hosts);
     let fix = if cx.answering().count() < cx.cluster.masters.keep.len() {
         trs!("make them reachable over SSH, then run again; a dead master can be replaced after this renewal")
     } else {
         trs!("make them reachable over SSH, then run again")
     };
-    (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))
+    (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates may also expire"), fix))
 }
 
 async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
@@ -46,7 +46,7 @@ async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
     let nodes = join(seen.nodes.iter().filter(|node| !is_known(node) && !is_lost(node)).map(|node| &node.name));
     let what = tr!("nodes that are not in the cluster file: {nodes}", nodes);
     let fix = trs!("run `banister renew` with the address of a master now: it finds all nodes");
-    (!nodes.is_empty()).then(|| Finding::block(None, what, trs!("their certificates can expire, too"), fix))
+    (!nodes.is_empty()).then(|| Finding::block(None, what, trs!("their certificates may also expire"), fix))
 }
 
 /// Names of the API services, such as that of the metrics, that do not answer.
@@ -100,7 +100,7 @@ impl StepOn<Cluster> for Verify {
             let readers = [Program::Kubelet, Program::ControllerManager, Program::Scheduler];
             for name in unknown.filter(|c| readers.contains(&c.program)).map(|c| c.program.name()) {
                 remarks.push(tr!(
-                    "restart {name} on {host} yourself: it is no unit or static pod",
+                    "restart {name} on {host} manually: it is neither a systemd unit nor a static pod",
                     name,
                     host = node.name
                 ));

@@ -83,11 +83,11 @@ impl StepOn<Node> for Balancer {
         );
 
         if goal.holds(behind) {
-            Probe::Done(tr!("the API's endpoint leads to {masters}", masters))
+            Probe::Done(tr!("the API endpoint points to {masters}", masters))
         } else if goal.is_wanted && behind.len() == 1 {
             // A virtual address is on one master at a time, so there is nothing to wait for.
             Probe::Done(tr!(
-                "the API's endpoint leads only to {masters}; not verified: {what}",
+                "the API endpoint points only to {masters}; not verified: {what}",
                 masters,
                 what = goal.instruction()
             ))

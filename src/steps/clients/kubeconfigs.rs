@@ -60,9 +60,12 @@ fn check_maps(maps: &[MapSeen], urls: &[String]) -> Option<Finding> {
     (!maps.is_empty()).then(|| {
         Finding::block(
             None,
-            tr!("these ConfigMaps lead to a master that is removed: {maps}", maps),
-            trs!("kube-proxy and nodes that join find the API with them"),
-            trs!("add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that leads to the masters; the next run sets it everywhere"),
+            tr!("these ConfigMaps point to a master that is being removed: {maps}", maps),
+            trs!("kube-proxy and joining nodes use them to find the API"),
+            trs!(
+                "add `endpoint: NAME:6443` to the cluster file, with a DNS name or virtual IP that points to \
+                 the masters; the next run sets it everywhere"
+            ),
         )
     })
 }
@@ -91,7 +94,7 @@ async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> 
         if component.flags.get("master").map_or_else(by_file, |url| urls.contains(url)) {
             findings.push(Finding::block(
                 Some(&node.name),
-                tr!("{program} connects to a master that is removed", program = component.program.name()),
+                tr!("{program} connects to a master that is being removed", program = component.program.name()),
                 trs!("it would stop working when that master is down"),
                 trs!("set this host's own address in its `--master` or kubeconfig, restart it, then run again"),
             ));
@@ -154,13 +157,13 @@ impl StepOn<Cluster> for Kubeconfigs {
 
     fn probe(&self, _: &Ctx, _: &Cluster, StaleKubeconfigs { stale, maps, findings, follows }: &Self::State) -> Probe {
         if *follows {
-            return Probe::Done(tr!("the new endpoint comes first"));
+            return Probe::Done(tr!("the new endpoint is configured first"));
         }
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());
         }
         if stale.is_empty() && maps.is_empty() {
-            return Probe::Done(tr!("no kubeconfig on the masters leads to a removed one"));
+            return Probe::Done(tr!("no kubeconfig on the masters points to a removed master"));
         }
         Probe::Todo(tr!(
             "files to write: {stale}",

@@ -57,7 +57,7 @@ pub async fn find(cx: &Ctx) -> Vec<String> {
     for (host, result) in hosts.into_iter().zip(results) {
         match result {
             Ok(paths) => paths.into_iter().for_each(|path| holders.entry(path).or_default().push(host.as_str())),
-            Err(why) => lines.push(tr!("not searched for the old address: {why}", why)),
+            Err(why) => lines.push(tr!("could not search for the old address: {why}", why)),
         }
     }
     for (path, hosts) in holders {
@@ -70,7 +70,7 @@ pub async fn find(cx: &Ctx) -> Vec<String> {
     }
     match cx.kube().await {
         Ok((_, api)) => lines.extend(other_objects(&api, &gone, &[]).await),
-        Err(why) => lines.push(tr!("not searched for the old address: {why}", why)),
+        Err(why) => lines.push(tr!("could not search for the old address: {why}", why)),
     }
     lines
 }

@@ -40,7 +40,7 @@ impl Proxies {
 
 fn blocker(node: &Node, error: &ActionError) -> Finding {
     let why = if matches!(error, ActionError::Remote(_)) {
-        trs!("this worker would not use the new masters, and lose the API when the existing ones are down")
+        trs!("this worker would not use the new masters, and would lose API access when the existing ones are down")
     } else {
         trs!("its proxy cannot be changed safely")
     };
@@ -185,7 +185,10 @@ impl StepOn<Cluster> for Proxies {
         match todo.iter().find_map(container_of) {
             None => plan.note(tr!("each proxy reloads, and keeps its connections")),
             Some(nginx_container) if reloads(cx, &self.list, &todo) => {
-                plan.warn(tr!("only if nginx cannot reload, {nginx_container} restarts for 1–2 s", nginx_container));
+                plan.warn(tr!(
+                    "if nginx cannot reload, {nginx_container} restarts instead, which takes 1–2 s",
+                    nginx_container
+                ));
             }
             Some(nginx_container) => {
                 plan.view.unavailable = Some(tr!(
@@ -198,7 +201,7 @@ impl StepOn<Cluster> for Proxies {
         let silent = join(find_down(cx, &self.list.new).await?.iter().map(|(n, _)| &n.name));
         if !silent.is_empty() {
             plan.note(tr!(
-                "no answer from {silent} on port {api_port} yet: nginx uses the other masters",
+                "no response from {silent} on port {api_port} yet: nginx uses the other masters",
                 silent,
                 api_port = cx.cluster.ports.api
             ));
@@ -228,7 +231,7 @@ impl StepOn<Cluster> for Proxies {
         Ok(vec![
             tr!("{seen} of {seen} workers: the proxy uses the new file", seen),
             tr!(
-                "{seen} of {seen} workers: /readyz answers through the worker's proxy, verified with the cluster CA",
+                "{seen} of {seen} workers: /readyz responds through the worker's proxy, verified with the cluster CA",
                 seen
             ),
         ])

@@ -79,7 +79,7 @@ impl WorkerProxy {
 
     /// Reason why the worker is not done.
     pub fn why(&self) -> String {
-        self.behind.clone().unwrap_or_else(|| trs!("its proxy has an old list of masters").into())
+        self.behind.clone().unwrap_or_else(|| trs!("its proxy has an outdated list of masters").into())
     }
 }
 
@@ -116,7 +116,7 @@ impl Worker<'_> {
                     tr!("container {container} does not mount {path}", container, path = path.display())
                 }
                 Ok(_) => tr!("container {container} does not exist", container),
-                Err(RemoteError::Failed { .. }) => tr!("docker does not answer"),
+                Err(RemoteError::Failed { .. }) => tr!("docker does not respond"),
                 Err(error) => return Err(error.into()),
             },
         };
@@ -211,7 +211,7 @@ impl Worker<'_> {
         let behind = found
             .setup
             .is_older_than(&file, boot)
-            .then(|| tr!("{name} has not read its file since the last change", name));
+            .then(|| tr!("{name} has not reloaded its configuration since the last change", name));
         let mut balancer = found.setup.balancer;
         balancer.files.retain(|file| balancer.program == Program::Haproxy || file.on_host == path);
         let tolerated = if listed.changes() { cx.on(host).complaints(&balancer).await? } else { None };

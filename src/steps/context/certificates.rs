@@ -45,7 +45,9 @@ fn no_key(issuer: &str) -> ActionError {
         tr!("no host that stays in the cluster has the key of the CA {issuer}", issuer),
         trs!("this change needs a new certificate from that CA"),
         trs!(
-            "copy the key next to the CA certificate on a master, or set `layout.kubernetes.issue_dir` to its directory; with an external CA, get the certificate there. Then run again"
+            "copy the key into the directory of the CA certificate on a master, or set \
+             `layout.kubernetes.issue_dir` to the key's directory; if you use an external CA, request the \
+             certificate from it. Then run again"
         ),
     )])
 }

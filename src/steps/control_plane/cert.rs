@@ -95,7 +95,7 @@ impl StepOn<Cluster> for Sign {
         let edit = cx.edit_cert(&ABOUT, &host, &state, Previous::Cert(&seen.in_use), seen.ca);
         let edit = edit.like(source, &seen.in_use_path).with_sans(sans);
         plan.issue(edit.note(key_note(&seen.in_use)).note(lifetime(cx, &seen.in_use)).note(signer));
-        plan.note(trs!("apiservers get it in later steps"));
+        plan.note(trs!("later steps install it on the apiservers"));
         Ok(())
     }
 

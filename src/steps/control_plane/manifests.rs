@@ -59,7 +59,8 @@ fn stray(host: &HostName, texts: &BTreeMap<PathBuf, String>) -> Vec<Finding> {
     let finding = |(path, pod): &(&PathBuf, String)| {
         let alike = pods.iter().filter(|(other, name)| usual(other) && !name.is_empty() && name == pod).count();
         let why = if !usual(path) {
-            trs!("kubelet uses every file there as a manifest, so a copy can replace the right one").to_owned()
+            trs!("kubelet treats every file in that directory as a manifest, so a copy may override the real one")
+                .to_owned()
         } else if alike > 1 {
             tr!("{paths} files define the pod {pod}, and kubelet may use any of them", paths = alike, pod)
         } else {

@@ -53,7 +53,7 @@ impl StepOn<Cluster> for OpensslConf {
                 Probe::Done(tr!("{host}:{path} has all masters' addresses", host = conf.host, path))
             }
             Some(conf) => Probe::Todo(tr!(
-                "{host}:{path} lacks SANs: {added}",
+                "{host}:{path} is missing SANs: {added}",
                 host = conf.host,
                 path,
                 added = join(&conf.missing)

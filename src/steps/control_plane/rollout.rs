@@ -202,7 +202,8 @@ impl StepOn<Node> for Rollout {
         }
         if seen.certs.iter().any(|certs| is_stale(cx, certs)) || file.parked || seen.after != file.text {
             let missing = join(seen.certs.iter().flat_map(|certs| lacking(cx, &certs.in_use.sans)));
-            let names = if missing.is_empty() { trs!("SANs complete").into() } else { tr!("lacks {missing}", missing) };
+            let names =
+                if missing.is_empty() { trs!("SANs complete").into() } else { tr!("missing {missing}", missing) };
             return Probe::Todo(tr!(
                 "certificate: {names}; flags: {members} etcd servers",
                 names,
@@ -212,7 +213,7 @@ impl StepOn<Node> for Rollout {
         match &seen.running {
             Ok(result) => Probe::Done(result.clone()),
             Err(missing) => {
-                Probe::Todo(tr!("its files are up to date, the running apiserver is not: {missing}", missing))
+                Probe::Todo(tr!("its files are up to date, but the running apiserver is not: {missing}", missing))
             }
         }
     }
@@ -260,7 +261,7 @@ impl StepOn<Node> for Rollout {
             trs!("kubelet starts the new apiserver; the old one finishes open requests but accepts no new ones")
         });
         plan.note(trs!(
-            "a client that connects to the new apiserver while it starts must wait, often for some seconds"
+            "a client that connects while the new apiserver is starting has to wait, often for a few seconds"
         ));
         let servers = &seen.flags[0];
         if servers.new == servers.old && !servers.old.contains(',') {

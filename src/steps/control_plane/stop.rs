@@ -70,9 +70,9 @@ impl StepOn<Node> for Stop {
 
     fn probe(&self, _: &Ctx, _: &Node, ControlPlane { manifests, units, runs }: &Self::State) -> Probe {
         if *runs || !manifests.is_empty() || !units.is_empty() {
-            Probe::Todo(tr!("its control plane still runs"))
+            Probe::Todo(tr!("its control plane is still running"))
         } else {
-            Probe::Done(tr!("no control plane runs there"))
+            Probe::Done(tr!("no control plane is running on this host"))
         }
     }
 

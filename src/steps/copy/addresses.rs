@@ -122,7 +122,7 @@ impl StepOn<Node> for Addresses {
         }
         let explained = seen.explained();
         plan.note(tr!(
-            "{explained} mentions of {name} are correct and stay:",
+            "{explained} references to {name} are correct and are kept:",
             explained = explained.len(),
             name = source
         ));
@@ -134,7 +134,7 @@ impl StepOn<Node> for Addresses {
         Ok(vec![
             found,
             tr!(
-                "{explained} mentions of {name} are left, all of them correct",
+                "{explained} references to {name} remain, all of them correct",
                 explained = seen.explained().len(),
                 name = cx.source().name
             ),

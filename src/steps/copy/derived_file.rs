@@ -92,7 +92,7 @@ impl DerivedFile {
 
 /// A mention of the source master without a known reason, as text.
 pub(super) fn describe(path: &Path, mention: &Mention) -> String {
-    tr!("{path}:{line} still mentions {what}", path = path.display(), line = mention.line, what = mention.what)
+    tr!("{path}:{line} still refers to {what}", path = path.display(), line = mention.line, what = mention.what)
 }
 
 /// Findings for mentions without a known reason.
@@ -103,7 +103,7 @@ pub(super) fn blockers(cx: &Ctx, node: &Node, unexplained: impl Iterator<Item = 
             what,
             trs!("its purpose is unknown, and the new master may fail when the other one is down"),
             tr!(
-                "fix the file on {name}, or write the one on {new_master} by hand without this; then run again",
+                "fix the file on {name}, or create it manually on {new_master} without this reference; then run again",
                 name = cx.source().name,
                 new_master = node.name
             ),

@@ -39,7 +39,7 @@ pub(super) async fn check_stopped(cx: &Ctx, node: &Node) -> Result<Vec<Finding>>
 pub(super) fn must_stop(cx: &Ctx, node: &Node) -> Finding {
     Finding::block(
         Some(&node.name),
-        tr!("{units} runs on {name}", units = units(cx, node).join(" / "), name = node.name),
+        tr!("{units} is running on {name}", units = units(cx, node).join(" / "), name = node.name),
         trs!("it could start incomplete manifests while files are being replaced"),
         tr!(
             "if {name} is already a complete master, run `mkdir {mark}` on it; if not, run `systemctl stop {units}` on {name}; then run again",

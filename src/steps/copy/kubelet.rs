@@ -73,7 +73,7 @@ impl KubeletFiles {
                 what,
                 trs!("kubelet would use the name or address of another master"),
                 tr!(
-                    "fix the file on {source}, or write the one on {new_master} by hand; then run again",
+                    "fix the file on {source}, or create it manually on {new_master}; then run again",
                     source,
                     new_master = node.name
                 ),
@@ -149,7 +149,7 @@ impl StepOn<Node> for Kubelet {
                 node = cx.cluster.node_name(node),
                 named_by = seen.named_by
             ),
-            if seen.running { trs!("kubelet runs") } else { trs!("kubelet does not run yet") }.into(),
+            if seen.running { trs!("kubelet is running") } else { trs!("kubelet is not running yet") }.into(),
         ])
     }
 }

@@ -267,7 +267,7 @@ impl StepOn<Node> for Packages {
             return Probe::Todo(tr!("missing or different: {lacking}", lacking));
         }
         Probe::Done(tr!(
-            "the programs have the same versions as on the existing masters: {names}",
+            "the binaries have the same versions as on the existing masters: {names}",
             names = join(BINARIES.iter().filter(|name| seen.theirs.get(name).is_some()))
         ))
     }
@@ -293,7 +293,7 @@ impl StepOn<Node> for Packages {
             let (old, new): (Vec<_>, Vec<_>) = packages.iter().map(|p| p.name.clone()).partition(|n| there(n));
             if !old.is_empty() {
                 plan.note(tr!(
-                    "{old}: another version is installed now, and an undo does not restore it",
+                    "{old}: a different version is currently installed, and a rollback will not restore it",
                     old = join(old)
                 ));
             }

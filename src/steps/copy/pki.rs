@@ -47,7 +47,7 @@ fn find_difference(theirs: &FileState, mode: u32, mine: &FileState) -> Option<St
         return Some(tr!("{name} is missing", name));
     }
     if mine.kind != theirs.kind && mine.sha256.is_none() {
-        return Some(tr!("{name} has another file type", name));
+        return Some(tr!("{name} has a different file type", name));
     }
     if mine.sha256 != theirs.sha256 {
         return Some(tr!("{name} differs", name));

@@ -39,7 +39,7 @@ pub(super) async fn of_units(cx: &Ctx, step: &About, node: &Node, units: &[Compo
     let mut lacking = Lacking::default();
     let mut paths = Vec::new();
     let block = |path: &Path, why: String| {
-        let fix = tr!("install it as on {source}, then run again", source = cx.source().name);
+        let fix = tr!("install it the same way as on {source}, then run again", source = cx.source().name);
         Finding::block(Some(&node.name), tr!("{path} is missing or different", path = path.display()), why, fix)
     };
     for unit in units {
@@ -47,9 +47,10 @@ pub(super) async fn of_units(cx: &Ctx, step: &About, node: &Node, units: &[Compo
         if path.ends_with(unit.program.name()) || path.ends_with("hyperkube") {
             paths.push((path.clone(), path.clone()));
         } else if cx.on(&node.name).stat(path).await?.kind == FileKind::Absent {
-            lacking
-                .blockers
-                .push(block(path, tr!("{unit} starts it, and banister does not know what it needs", unit = unit.runs)));
+            lacking.blockers.push(block(
+                path,
+                tr!("{unit} starts it, and banister does not know its dependencies", unit = unit.runs),
+            ));
         }
     }
     lacking.copies = copies(cx, step, node, paths).await?;

@@ -38,7 +38,8 @@ impl ProxyUnit {
         match found.and_then(|proxy| Some(Self { name: proxy.setup.balancer.unit()?.to_owned(), proxy })) {
             Some(unit) => Ok(unit),
             None => fail(tr!(
-                "kubelet on {host} uses a proxy on that master, but neither haproxy nor a unit with nginx runs there; start it, or use the tool that created the cluster",
+                "kubelet on {host} uses a local proxy, but neither haproxy nor an nginx unit is running there; \
+                 start the proxy, or use the tool that created the cluster",
                 host
             )),
         }
@@ -123,8 +124,8 @@ impl StepOn<Node> for OwnProxy {
         Ok(vec![Finding::block(
             Some(&node.name),
             tr!("{path} is missing", path = unit.executable().display()),
-            tr!("{unit} starts it, and banister does not know what it needs", unit = unit.name),
-            tr!("install it as on {source}, then run again", source = cx.source().name),
+            tr!("{unit} starts it, and banister does not know its dependencies", unit = unit.name),
+            tr!("install it the same way as on {source}, then run again", source = cx.source().name),
         )])
     }
 
@@ -134,9 +135,9 @@ impl StepOn<Node> for OwnProxy {
         if !lacking.is_empty() {
             Probe::Todo(tr!("missing or different: {lacking}", lacking))
         } else if seen.is_up {
-            Probe::Done(tr!("{unit} runs, and lists the masters", unit = seen.unit.name))
+            Probe::Done(tr!("{unit} is running and lists the masters", unit = seen.unit.name))
         } else {
-            Probe::Todo(tr!("{unit}.service does not run, or does not start at boot", unit = seen.unit.name))
+            Probe::Todo(tr!("{unit}.service is not running, or is not enabled at boot", unit = seen.unit.name))
         }
     }
 

@@ -46,7 +46,7 @@ async fn check_user(cx: &Ctx, node: &Node, unit: &Component) -> Result<Option<Fi
             Some(&node.name),
             tr!("the user {user} does not exist", user),
             tr!("{unit} runs as this user", unit = unit.runs),
-            tr!("create it as on {source}, then run again", source = cx.source().name),
+            tr!("create it the same way as on {source}, then run again", source = cx.source().name),
         )
     }))
 }
@@ -95,7 +95,7 @@ impl StepOn<Node> for Units {
         let lacking = join(paths.chain(seen.unloaded.iter().cloned()));
         let units = listed(cx.layout(node).kube.units.all());
         if seen.is_past(cx) || (lacking.is_empty() && seen.blockers.is_empty()) {
-            Probe::Done(tr!("{units}: programs and units are as on {source}", units, source = cx.source().name))
+            Probe::Done(tr!("{units}: binaries and units match {source}", units, source = cx.source().name))
         } else if !seen.blockers.is_empty() {
             Probe::Blocked(seen.blockers.clone())
         } else if seen.running {

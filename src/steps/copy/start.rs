@@ -72,7 +72,7 @@ pub(in crate::steps) async fn find_missing(
     }
     let own = units::listeners(cx, &new_master.name).await?;
     if let Some((port, program)) = expected.iter().find(|(port, _)| !own.iter().any(|(p, _)| p == port)) {
-        return Ok(Some(tr!("{program} does not listen on port {port}", program, port)));
+        return Ok(Some(tr!("{program} is not listening on port {port}", program, port)));
     }
     let api = api.at(Route::master(&new_master.name, new_master.address, cx.cluster.ports.api));
     if let Err(e) = api.ready().await {
@@ -144,10 +144,10 @@ impl StepOn<Cluster> for StartMasters {
         }
         for node in &cx.cluster.masters.add {
             if !cx.on(&node.name).unit("cri-docker").await?.runs() {
-                let fix = tr!("install it as on {source}, then run again", source = cx.source().name);
+                let fix = tr!("install it the same way as on {source}, then run again", source = cx.source().name);
                 findings.push(Finding::block(
                     Some(&node.name),
-                    tr!("cri-dockerd does not run"),
+                    tr!("cri-dockerd is not running"),
                     trs!("kubelet needs it to reach docker"),
                     fix,
                 ));
@@ -181,7 +181,7 @@ impl StepOn<Cluster> for StartMasters {
         let down: Vec<&Node> = seen.down.iter().map(|Down { node, .. }| node).collect();
         let ports = seen.listeners.iter().map(|(port, program)| tr!("{program} on {port}", program, port));
         plan.note(tr!(
-            "a new master is up when it has {ports} (as on {name}), answers /readyz, and its node is Ready",
+            "a new master is up when it runs {ports} (as on {name}), passes /readyz, and its node is Ready",
             ports = join(ports),
             name = cx.source().name
         ));

@@ -41,7 +41,7 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
     };
     let plane = shared_keys::read_control_plane(cx, host).await?;
     let Some(apiserver) = shared_keys::find_component(host, &plane, Program::Apiserver)? else {
-        block(tr!("{host} has no apiserver manifest", host), trs!("kubelet would start no apiserver"));
+        block(tr!("{host} has no apiserver manifest", host), trs!("kubelet would not start an apiserver"));
         return Ok(findings);
     };
     if let Some(advertised) = apiserver.flags.get("advertise-address").filter(|address| **address != own) {
@@ -55,8 +55,8 @@ async fn check_manifests(cx: &Ctx, new_master: &Node) -> Result<Vec<Finding>> {
     let missing: Vec<_> = all.split(',').filter(|url| !servers.split(',').any(|known| known == *url)).collect();
     if !missing.is_empty() {
         block(
-            tr!("--etcd-servers of {host}'s apiserver lacks {missing}", host, missing = listed(missing)),
-            trs!("it could lose etcd while etcd still has quorum"),
+            tr!("--etcd-servers of {host}'s apiserver is missing {missing}", host, missing = listed(missing)),
+            trs!("it could lose its connection to etcd even though etcd has quorum"),
         );
     }
     for program in [Program::ControllerManager, Program::Scheduler] {
@@ -111,7 +111,10 @@ async fn check_identity(cx: &Ctx, new_master: &Node, api: &KubeLook) -> Result<V
                 addresses = join(node.addresses)
             ),
             trs!("it belongs to another host, or to one that no longer exists"),
-            tr!("if that host is gone for good, run `kubectl delete node {wanted}`, then run again", wanted = expected),
+            tr!(
+                "if that host is permanently gone, run `kubectl delete node {wanted}`, then run again",
+                wanted = expected
+            ),
         ));
     }
     Ok(findings)
@@ -123,7 +126,7 @@ async fn check_certificates(cx: &Ctx, new_master: &Node) -> Result<Option<Findin
         return Ok(Some(Finding::block(
             Some(host),
             format!("{host}: {wrong}"),
-            trs!("its control plane would not start, or would use other keys than the existing masters"),
+            trs!("its control plane would not start, or its keys would differ from those of the existing masters"),
             trs!("run again to copy the certificates first"),
         )));
     }
@@ -135,7 +138,7 @@ async fn check_certificates(cx: &Ctx, new_master: &Node) -> Result<Option<Findin
         Finding::block(
             Some(host),
             tr!(
-                "the apiserver certificate {path} lacks the SAN {address}",
+                "the apiserver certificate {path} is missing the SAN {address}",
                 path = path.display(),
                 address = new_master.address
             ),

@@ -191,7 +191,7 @@ impl StepOn<Node> for Trees {
         let made = seen.except.iter().filter(|p| !never.contains(p));
         plan.note(tr!("never copied: {never}", never = join(never.iter().map(|p| p.display()))));
         plan.note(tr!(
-            "the next steps write these files for {new_master}, because they mention {name}: {which}",
+            "the next steps generate these files for {new_master}, because they refer to {name}: {which}",
             name = source,
             new_master = host,
             which = join(made.map(|p| p.display()))

@@ -27,9 +27,9 @@ impl StepOn<Cluster> for ClearAlarm {
 
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Membership) -> Probe {
         match seen.alarms.first() {
-            Some(alarm) => Probe::Todo(tr!("alarm {kind} is on", kind = alarm.kind)),
+            Some(alarm) => Probe::Todo(tr!("alarm {kind} is active", kind = alarm.kind)),
             None if self.test.has_passed.load(Ordering::SeqCst) => {
-                Probe::Done(tr!("each member accepts writes, and no alarm is on"))
+                Probe::Done(tr!("each member accepts writes, and no alarm is active"))
             }
             None => Probe::Todo(tr!("writes are not tested yet")),
         }
@@ -70,7 +70,7 @@ impl StepOn<Cluster> for ClearAlarm {
             findings.extend(differing_hashes(&hashes));
             results.push(hashes.to_string());
         } else {
-            results.push(tr!("these versions of etcd give no hashes that can be compared"));
+            results.push(tr!("these etcd versions do not provide comparable hashes"));
         }
         if findings.is_empty() { Ok(results) } else { Err(ActionError::Blocked(findings)) }
     }

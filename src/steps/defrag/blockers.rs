@@ -21,9 +21,9 @@ pub fn of_members(seen: &Membership) -> Vec<Finding> {
     let alarms = seen.alarms.iter().filter(|alarm| !alarm.is_no_space()).map(|alarm| {
         Finding::block(
             None,
-            tr!("alarm {kind} is on", kind = alarm.kind),
+            tr!("alarm {kind} is active", kind = alarm.kind),
             trs!("a compaction would delete the history that shows which data is right"),
-            trs!("run `banister check`, fix the alarm as it says, then run again"),
+            trs!("run `banister check`, follow its advice for the alarm, then run again"),
         )
     });
     alarms
@@ -50,7 +50,7 @@ fn of_member(member: &Member) -> Option<Finding> {
     Some(Finding::block(
         None,
         unhealthy(member),
-        trs!("each member pauses during its defragmentation, so all others must serve"),
+        trs!("each member pauses during its defragmentation, so all others must be healthy"),
         tr!(
             "if {name} is still being defragmented, wait; otherwise start it, or remove it with `etcdctl member remove {id}`; then run again",
             name,

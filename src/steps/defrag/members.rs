@@ -83,13 +83,17 @@ fn warn(cx: &Ctx, seen: &Membership, plan: &mut Plan) {
         seen.members.iter().flat_map(|member| &member.status).filter_map(|status| Version::parse(&status.version));
     if let Some(version) = versions.find(|version| (Version(3, 5, 0)..=Version(3, 5, 5)).contains(version)) {
         plan.warn(tr!(
-            "if etcd {version} crashes during a defragmentation, its data can differ afterwards; 3.5.6 fixes this",
+            "if etcd {version} crashes during a defragmentation, its data may become inconsistent; 3.5.6 \
+             fixes this",
             version
         ));
     }
     let unread = cx.observed.databases_in(seen).into_iter().filter(|db| blockers::readable_host(cx, db).is_none());
     let names = join(unread.map(|db| db.name));
     if !names.is_empty() {
-        plan.warn(tr!("no login on {names}: check that the disk has space for a second copy of the database", names));
+        plan.warn(tr!(
+            "cannot log in to {names}: check that the disk has space for a second copy of the database",
+            names
+        ));
     }
 }

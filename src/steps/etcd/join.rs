@@ -167,9 +167,9 @@ impl StepOn<Node> for Join {
         if new.member().is_some_and(Member::healthy) {
             plan.view.quorum = Some(new.quorum_change());
             plan.view.risk = Risk::Reversible;
-            plan.show_no_undo(trs!("not needed: only a unit is enabled"));
+            plan.show_no_undo(trs!("not needed: this step only enables a unit"));
             plan.run(host, enable);
-            plan.note(trs!("the member is healthy: its unit is enabled, and nothing restarts"));
+            plan.note(trs!("the member is healthy, so this step only enables its unit and restarts nothing"));
             return Ok(());
         }
         plan.view.risk = self.risk(cx);

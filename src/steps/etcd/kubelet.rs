@@ -53,17 +53,17 @@ async fn find_obstacle(cx: &Ctx, node: &Node) -> Result<Option<String>> {
     let setup = host.node_setup(&kubelet.runtime, &[]).await?;
     let kubeconfig = cx.layout(node).kube.dir.join("kubelet.conf");
     Ok(if seen.is_some_and(|seen| seen.api.is_some()) {
-        Some(tr!("kubelet on {source} is a node of a cluster", source))
+        Some(tr!("kubelet on {source} is registered with a cluster", source))
     } else if host.stat(&kubeconfig).await?.kind != FileKind::Absent {
-        Some(tr!("kubelet on {source} is a node of a cluster", source = node.name))
+        Some(tr!("kubelet on {source} is registered with a cluster", source = node.name))
     } else if host.programs(&["kubelet"]).await?.get("kubelet").is_none() {
         Some(tr!("{program} is not installed", program = "kubelet"))
     } else if !setup.has("crictl") {
         Some(tr!("{program} is not installed", program = "crictl"))
     } else if setup.has_swap() && !kubelet.allows_swap {
-        Some(tr!("swap is on, and kubelet refuses that"))
+        Some(tr!("swap is on, which prevents kubelet from starting"))
     } else {
-        setup.runtime_error.map(|why| tr!("{runtime} does not answer: {why}", runtime = kubelet.socket, why))
+        setup.runtime_error.map(|why| tr!("{runtime} does not respond: {why}", runtime = kubelet.socket, why))
     })
 }
 
@@ -77,8 +77,8 @@ impl StepOn<Node> for Kubelet {
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let why = trs!("etcd's static pod needs a container runtime, and a kubelet that belongs to no cluster");
-        let fix = tr!("install it as on {source}, then run again", source = cx.etcd_source().name);
+        let why = trs!("the etcd static pod needs a container runtime and a standalone kubelet");
+        let fix = tr!("install it the same way as on {source}, then run again", source = cx.etcd_source().name);
         Ok(Vec::from_iter(find_obstacle(cx, node).await?.map(|what| Finding::block(Some(&node.name), what, why, fix))))
     }
 
@@ -92,9 +92,9 @@ impl StepOn<Node> for Kubelet {
         if !lacking.is_empty() {
             Probe::Todo(tr!("missing or different: {lacking}", lacking))
         } else if seen.is_up {
-            Probe::Done(tr!("kubelet runs"))
+            Probe::Done(tr!("kubelet is running"))
         } else {
-            Probe::Todo(tr!("kubelet does not run, or does not start at boot"))
+            Probe::Todo(tr!("kubelet is not running, or is not enabled at boot"))
         }
     }
 

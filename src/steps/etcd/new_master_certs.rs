@@ -43,7 +43,7 @@ async fn find_problem(cx: &Ctx, node: &Node, ca: &CertInfo, pair: EtcdPair) -> R
         return Ok(Some(tr!("{pair}: no certificate", pair)));
     };
     if cert.issuer != ca.subject {
-        return Ok(Some(tr!("{pair}: issued by another CA ({issuer})", pair, issuer = cert.issuer)));
+        return Ok(Some(tr!("{pair}: issued by a different CA ({issuer})", pair, issuer = cert.issuer)));
     }
     let existing = cx.on(&cx.source().name).need_cert(&on_source(cx).cert(pair)).await?;
     if pair_sans(&cx.cluster, pair, &existing.sans).iter().any(|s| !cert.sans.contains(s)) {
@@ -148,7 +148,7 @@ impl StepOn<Node> for NewMasterCerts {
         match cx.on(&node.name).cert(&path).await? {
             None => problems.push(trs!("ca: no certificate").to_owned()),
             Some(mine) if mine.fingerprint != ca.fingerprint => {
-                problems.push(trs!("ca: another CA's certificate").to_owned());
+                problems.push(trs!("ca: the certificate of a different CA").to_owned());
             }
             Some(_) => {}
         }

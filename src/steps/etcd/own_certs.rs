@@ -188,7 +188,7 @@ impl StepOn<Node> for OwnCerts {
 
     fn probe(&self, _: &Ctx, _: &Node, lacking: &Lacking) -> Probe {
         match lacking.paths().count() {
-            0 => Probe::Done(tr!("it has its own certificates, and the files that all members have")),
+            0 => Probe::Done(tr!("it has its own certificates and the files that all members share")),
             count => Probe::Todo(tr!("certificates and keys to write: {count}", count)),
         }
     }

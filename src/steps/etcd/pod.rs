@@ -53,7 +53,7 @@ impl StepOn<Node> for UpdatePod {
 
     fn probe(&self, cx: &Ctx, node: &Node, stale: &Self::State) -> Probe {
         if stale.is_none() {
-            return Probe::Done(tr!("--initial-cluster has no removed member"));
+            return Probe::Done(tr!("--initial-cluster does not list a removed member"));
         }
         if let Some(finding) = check_restart(&cx.cluster, Some(&node.name)) {
             return Probe::Blocked(vec![finding]);

@@ -114,7 +114,7 @@ async fn check_apiserver_down(cx: &Ctx, node: &Node) -> Option<Finding> {
     }
     Some(Finding::block(
         Some(&node.name),
-        trs!("its apiserver answers, so it is not dead"),
+        trs!("its apiserver still responds, so the host is not dead"),
         trs!("its kubelet would register its node again"),
         trs!("power the host off, then run again"),
     ))
@@ -123,8 +123,8 @@ async fn check_apiserver_down(cx: &Ctx, node: &Node) -> Option<Finding> {
 fn not_dead(node: &Node) -> Finding {
     Finding::block(
         Some(&node.name),
-        trs!("its etcd answers, so it is not dead"),
-        trs!("its apiserver can still serve clients, and would fail without etcd"),
+        trs!("its etcd still responds, so the host is not dead"),
+        trs!("its apiserver may still be serving clients, and would fail without etcd"),
         trs!("power the host off, then run again"),
     )
 }
@@ -158,10 +158,10 @@ impl Remains {
     pub fn probe(&self) -> Probe {
         match (&self.member, &self.node) {
             (_, Err(unclear)) => Probe::Blocked(vec![unclear.clone()]),
-            (Some(_), _) => Probe::Todo(trs!("still a member of etcd").into()),
-            (None, Ok(Some(_))) => Probe::Todo(trs!("no member of etcd any more, but its node exists").into()),
+            (Some(_), _) => Probe::Todo(trs!("still an etcd member").into()),
+            (None, Ok(Some(_))) => Probe::Todo(trs!("no longer an etcd member, but its node still exists").into()),
             (None, Ok(None)) if self.status.is_some() => Probe::Todo(trs!("kubeadm-config still lists it").into()),
-            (None, Ok(None)) => Probe::Done(trs!("neither a member of etcd nor a node").into()),
+            (None, Ok(None)) => Probe::Done(trs!("neither an etcd member nor a node").into()),
         }
     }
 
@@ -179,7 +179,7 @@ impl Remains {
             return;
         }
         plan.note(tr!(
-            "take {host} out of the inventory of your installer, and out of each load balancer and DNS name",
+            "remove {host} from your installer's inventory, and from all load balancers and DNS records",
             host = member.name
         ));
         if cx.cluster.members().any(|node| cx.layout(node).etcd.is_pod()) && !cx.cluster.restart_etcd {
@@ -233,16 +233,17 @@ impl StepOn<Node> for Remove {
         seen.remove_member(cx, plan);
         seen.delete_node(plan);
         if let Some(empty) = cx.cluster.rejoins(node) {
-            plan.note(tr!("{host} is empty, and joins again as a new member", host = empty.name));
+            plan.note(tr!("{host} has been wiped, and rejoins as a new member", host = empty.name));
             return Ok(());
         }
         plan.view.condition = Some(tr!("Is {host} powered off?", host = node.name));
         plan.warn(tr!(
-            "approve this only if {host} is powered off: a host that does not answer can still run",
+            "approve this only if {host} is powered off: an unreachable host may still be running",
             host = node.name
         ));
         plan.note(tr!(
-            "if {host} returns, its etcd ends by itself, but its kubelet and apiserver can start: erase its disk first, or apply this file again, which stops them",
+            "if {host} comes back, its etcd exits, but its kubelet and apiserver may start: wipe its disk \
+             first, or apply this file again to stop them",
             host = node.name
         ));
         Ok(())

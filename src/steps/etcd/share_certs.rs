@@ -49,7 +49,7 @@ impl StepOn<Cluster> for ShareCerts {
 
     fn probe(&self, _: &Ctx, _: &Cluster, all: &Vec<Carried>) -> Probe {
         match all.iter().flat_map(Carried::stale).count() {
-            0 => Probe::Done(tr!("each member has the certificates of all")),
+            0 => Probe::Done(tr!("each member has the certificates of all members")),
             count => Probe::Todo(tr!("certificates and keys to write: {count}", count)),
         }
     }

@@ -28,7 +28,7 @@ impl StepOn<Node> for TestTls {
         match cx.member(members, node) {
             Some(m) if m.started() => Probe::Done(trs!("already a member: its TLS connections work").into()),
             Some(_) if unit.active == "active" => {
-                Probe::Done(trs!("already added, and its etcd runs: the next step checks that it joins").into())
+                Probe::Done(trs!("already added, and its etcd is running: the next step checks that it joins").into())
             }
             // Only this run knows that the test has passed.
             _ if !locked(&self.results).is_empty() => Probe::Done(join(locked(&self.results).iter())),

@@ -68,7 +68,8 @@ impl FirewallChanges {
         if self.on.has_firewall() {
             let Some(ssh) = own.ssh_port else {
                 return fail(tr!(
-                    "{host}: the port of this login is unknown, so {on} could lock banister out; turn it on by hand, or set `firewall: keep`",
+                    "{host}: the port of this SSH session is unknown, so {on} could lock banister out; enable it \
+                     manually, or set `firewall: keep`",
                     host = node.name,
                     on = self.on.names()
                 ));
@@ -113,7 +114,8 @@ impl FirewallChanges {
         }
         if !self.left_out.is_empty() {
             plan.note(tr!(
-                "{host} does not know the names in these rules of the masters; add them by hand: {rules}",
+                "these firewall rules from the masters use names that are not defined on {host}; add them \
+                 manually: {rules}",
                 host,
                 rules = join(&self.left_out)
             ));

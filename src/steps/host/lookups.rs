@@ -42,7 +42,7 @@ impl StepOn<Node> for AddHostsEntries {
     fn probe(&self, _: &Ctx, _: &Node, edit: &Option<Edit>) -> Probe {
         let names = join(self.0.iter().map(|entry| &entry.name));
         match edit {
-            Some(_) => Probe::Todo(tr!("/etc/hosts lacks {names}", names)),
+            Some(_) => Probe::Todo(tr!("/etc/hosts is missing {names}", names)),
             None => Probe::Done(tr!("/etc/hosts contains {names}", names)),
         }
     }

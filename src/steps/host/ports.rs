@@ -4,11 +4,11 @@ use crate::steps::prelude::*;
 
 /// Finding for a port that the control plane needs and another program uses.
 pub fn port_in_use(cx: &Ctx, node: &Node, port: u16, program: &str) -> Finding {
-    let by = if program.is_empty() { trs!("an unknown program") } else { program };
+    let by = if program.is_empty() { trs!("an unknown process") } else { program };
     Finding::block(
         Some(&node.name),
-        tr!("port {port} is taken by {by}", port, by),
-        trs!("a component of the master needs this port to start"),
+        tr!("port {port} is in use by {by}", port, by),
+        trs!("a control plane component needs this port to start"),
         tr!(
             "stop {by} on {name} (on a former worker: `docker rm -f {nginx_container}`), then run again",
             by,

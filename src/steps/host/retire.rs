@@ -59,7 +59,7 @@ impl StepOn<Node> for Retire {
 
     fn probe(&self, _: &Ctx, _: &Node, OldMaster { remains, has_files }: &Self::State) -> Probe {
         match remains.probe() {
-            Probe::Done(_) if *has_files => Probe::Todo(tr!("it still has the files of a master")),
+            Probe::Done(_) if *has_files => Probe::Todo(tr!("it still has its control plane files")),
             probe => probe,
         }
     }
@@ -120,7 +120,7 @@ impl StepOn<Node> for Retire {
         if has_files {
             let dir = cx.cluster.backup_dir.display();
             plan.warn(tr!(
-                "{dir} on {host} keeps etcd's data and credentials: wipe the host before you give it away",
+                "{dir} on {host} still contains etcd data and credentials: wipe the host before you hand it over",
                 dir,
                 host
             ));
@@ -128,7 +128,8 @@ impl StepOn<Node> for Retire {
         remains.delete_node(plan);
         if plan.view.quorum.is_some_and(|quorum| quorum.after.total == 2) {
             plan.warn(trs!(
-                "two voters are less available than one: if either fails, the API stops. Do not stay at two"
+                "two voters are less available than one: if either fails, the API stops. Run with two only \
+                 temporarily"
             ));
         }
         Ok(())

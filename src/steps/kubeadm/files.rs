@@ -90,8 +90,8 @@ fn check_needs(node: &Node, blueprint: &Blueprint) -> Option<Finding> {
         Finding::block(
             Some(&node.name),
             tr!("cannot be copied from the masters: {lacking}", lacking),
-            trs!("the new master would not run like the others"),
-            trs!("`banister check` says what to do"),
+            trs!("the new master would be configured differently from the others"),
+            trs!("run `banister check` to see how to fix this"),
         )
     })
 }
@@ -111,9 +111,9 @@ impl StepOn<Node> for Files {
         let Some(shared) = shared else {
             return Ok(JoinFiles::Blocked(Finding::block(
                 None,
-                tr!("no master that answers has all of {files}", files = join(shared_names(cx.layout(node)))),
+                tr!("no reachable master has all of {files}", files = join(shared_names(cx.layout(node)))),
                 tr!(
-                    "without them, kubeadm would create another CA, and the new master could not join ({pki})",
+                    "without them, kubeadm would create a new CA, and the new master could not join ({pki})",
                     pki = kube.pki.display()
                 ),
                 trs!("restore the missing files on one master, then run again"),
@@ -123,7 +123,7 @@ impl StepOn<Node> for Files {
             return Ok(JoinFiles::Blocked(Finding::block(
                 Some(host),
                 tr!("{path} belongs to another cluster", path = foreign.display()),
-                trs!("kubeadm keeps files that exist, and the new master could not join with them"),
+                trs!("kubeadm reuses existing files, and these would prevent the new master from joining"),
                 trs!("if the host is not in use, run `kubeadm reset` there, then run again"),
             )));
         }
@@ -150,7 +150,7 @@ impl StepOn<Node> for Files {
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &JoinFiles) -> Probe {
         let compared = match seen {
-            JoinFiles::Joined => return Probe::Done(trs!("a member of etcd, so its files stay").into()),
+            JoinFiles::Joined => return Probe::Done(trs!("already an etcd member, so its files are kept").into()),
             JoinFiles::Blocked(finding) => return Probe::Blocked(vec![finding.clone()]),
             JoinFiles::Files(compared) => compared,
         };
@@ -216,14 +216,17 @@ fn add_notes(cx: &Ctx, node: &Node, compared: &Compared, plan: &mut Plan) {
     }
     if !compared.left_out.is_empty() {
         let files = join(compared.left_out.iter().map(|path| path.display()));
-        plan.note(tr!("not copied, because they are data of {source}: {files}", source, files));
+        plan.note(tr!("not copied, because they are data specific to {source}: {files}", source, files));
     }
     let flags = parity.new.get(&node.name).into_iter().flat_map(|outlook| outlook.kubelet_flags.keys());
     let flags = join(flags.filter(|flag| *flag != "node-ip").map(|flag| format!("--{flag}")));
     if !flags.is_empty() {
-        plan.note(tr!("kubelet gets these flags of {source}: {flags}", source, flags));
+        plan.note(tr!("kubelet inherits these flags from {source}: {flags}", source, flags));
     }
     if !parity.by_hand.is_empty() {
-        plan.note(trs!("the diffs of the control plane show what the masters have beyond kubeadm's settings; `kubeadm upgrade` would undo it"));
+        plan.note(trs!(
+            "the control plane diffs show customizations that are not in the kubeadm configuration; \
+             `kubeadm upgrade` would revert them"
+        ));
     }
 }

@@ -29,7 +29,7 @@ impl StepOn<Node> for PullImages {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Vec<String>> {
         let setup = cx.on(&node.name).node_setup(&self.runtime, &self.images).await?;
         match setup.runtime_error {
-            Some(why) => fail(tr!("{host}: the container runtime does not answer: {why}", host = node.name, why)),
+            Some(why) => fail(tr!("{host}: the container runtime does not respond: {why}", host = node.name, why)),
             None => Ok(setup.missing_images),
         }
     }

@@ -94,9 +94,9 @@ impl StepOn<Node> for Kubelet {
             return Probe::Todo(tr!("{path} is missing", path = config.path.display()));
         }
         if unit.active != "active" || !unit.boots() {
-            return Probe::Todo(trs!("kubelet does not run, or does not start at boot").into());
+            return Probe::Todo(trs!("kubelet is not running, or is not enabled at boot").into());
         }
-        Probe::Done(trs!("kubelet runs").into())
+        Probe::Done(trs!("kubelet is running").into())
     }
 
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {

@@ -90,7 +90,7 @@ impl StepOn<Cluster> for Lists {
         let files = seen.files.iter().map(|edit| format!("{}:{}", edit.host, edit.file.path.display()));
         let stale = join(seen.map.iter().map(|seen| seen.map.name.to_owned()).chain(files));
         if stale.is_empty() {
-            return Probe::Done(tr!("kubeadm's settings have the current members and masters"));
+            return Probe::Done(tr!("the kubeadm configuration lists the current members and masters"));
         }
         Probe::Todo(tr!("the list of members is out of date in {stale}", stale))
     }

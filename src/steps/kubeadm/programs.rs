@@ -97,7 +97,7 @@ impl StepOn<Node> for CopyPrograms {
         let lacking = join(paths);
         if lacking.is_empty() {
             return Probe::Done(tr!(
-                "{units}: programs and units are as on {source}",
+                "{units}: binaries and units match {source}",
                 units = "kubeadm, kubelet",
                 source = cx.source().name
             ));

@@ -85,7 +85,9 @@ impl StepOn<Node> for Complete {
             (None, Some(sockets)) => {
                 Probe::Todo(tr!("missing: {words}", words = join(sockets.paths.iter().map(|path| path.display()))))
             }
-            (None, None) => Probe::Done(tr!("kubelet has the settings of {host}", host = cx.source().name)),
+            (None, None) => {
+                Probe::Done(tr!("kubelet has the same configuration as on {host}", host = cx.source().name))
+            }
         }
     }
 

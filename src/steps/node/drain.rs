@@ -45,7 +45,7 @@ impl StepOn<Node> for Drain {
         } else if seen.gets_pods || !seen.pods.is_empty() {
             Probe::Todo(trs!("its node is not drained yet").into())
         } else {
-            Probe::Done(trs!("no pod has to move").into())
+            Probe::Done(trs!("no pods need to be evicted").into())
         }
     }
 

@@ -36,8 +36,9 @@ pub(in crate::steps) fn shared(peers: &[kube::Node]) -> (Marks, Option<String>) 
     let lasting = |t: &&Taint| !t.key.starts_with("node.kubernetes.io/");
     let taints = first.taints.iter().filter(lasting).filter(|t| rest.iter().all(|p| p.taints.contains(t))).cloned();
     let alike = rest.iter().all(|p| p.unschedulable == first.unschedulable);
-    let remark =
-        (!alike).then(|| trs!("only some existing masters are cordoned, so the cordon does not change").to_owned());
+    let remark = (!alike).then(|| {
+        trs!("only some existing masters are cordoned, so this node's cordon state is left unchanged").to_owned()
+    });
     let marks = Marks { labels, taints: taints.collect(), unschedulable: alike.then_some(first.unschedulable) };
     (marks, remark)
 }

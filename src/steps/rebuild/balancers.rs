@@ -52,7 +52,7 @@ impl StepOn<Node> for StartBalancers {
     fn probe(&self, _: &Ctx, _: &Node, missing: &Missing) -> Probe {
         let programs = join(self.0.old.balancers.iter().map(Balancer::name));
         if missing.stopped.is_empty() && missing.disabled.is_empty() && missing.nonlocal.is_empty() {
-            return Probe::Done(tr!("set up, also for a reboot: {programs}", programs));
+            return Probe::Done(tr!("configured and enabled at boot: {programs}", programs));
         }
         Probe::Todo(tr!("not set up yet: {missing}", missing = programs))
     }

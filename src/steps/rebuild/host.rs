@@ -28,7 +28,10 @@ pub(super) fn ask_if_off(master: &NewMaster, plan: &mut Plan) {
         let hosts = listed(master.lost.iter().map(|lost| lost.name.plain()));
         plan.view.condition =
             Some(tr!("Is {hosts} powered off?" | "Are these {n} powered off: {hosts}?" % master.lost.len(), hosts));
-        plan.warn(tr!("{hosts} must stay off. If you can start them with their disks, do that instead", hosts));
+        plan.warn(tr!(
+            "{hosts} must stay powered off. If you can boot them from their original disks, do that instead",
+            hosts
+        ));
     }
 }
 

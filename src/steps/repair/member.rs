@@ -79,7 +79,7 @@ impl StepOn<Node> for RemoveBroken {
         }
         if found.serves_other_data {
             plan.warn(tr!(
-                "{hosts} have a quorum of their own: the cluster does not get what was written there",
+                "{hosts} formed a separate quorum: data written there will not be merged into the cluster",
                 hosts = host
             ));
         }

@@ -49,9 +49,9 @@ impl StepOn<Cluster> for Fence {
 
     fn probe(&self, _: &Ctx, _: &Cluster, old: &Self::State) -> Probe {
         if old.is_empty() {
-            return Probe::Done(tr!("no master that answers can start with old data"));
+            return Probe::Done(tr!("no reachable master can start with old data"));
         }
-        Probe::Todo(tr!("{hosts} can serve old data", hosts = join(old.iter().map(Survivor::host))))
+        Probe::Todo(tr!("{hosts} may serve stale data", hosts = join(old.iter().map(Survivor::host))))
     }
 
     async fn preview(&self, cx: &Ctx, cluster: &Cluster, old: Self::State, plan: &mut Plan) -> Result<()> {
@@ -59,7 +59,7 @@ impl StepOn<Cluster> for Fence {
         stop_all(cx, &self.0, &old, plan);
         if self.0.ends_quorum {
             plan.warn(tr!(
-                "{hosts} have a quorum of their own: the cluster does not get what was written there",
+                "{hosts} formed a separate quorum: data written there will not be merged into the cluster",
                 hosts
             ));
         }

@@ -106,7 +106,7 @@ impl StepOn<Cluster> for UpdateEndpoint {
             return Probe::Done(tr!("kubeadm's ConfigMaps have the endpoint that the nodes use"));
         }
         let stale = join(old.maps.iter().map(|seen| seen.map.name));
-        Probe::Todo(tr!("without the endpoint {endpoint}: {stale}", endpoint = old.current, stale))
+        Probe::Todo(tr!("not using the endpoint {endpoint} yet: {stale}", endpoint = old.current, stale))
     }
 
     /// Later steps read the ConfigMaps that it changes.

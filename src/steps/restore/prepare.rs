@@ -86,7 +86,7 @@ impl StepOn<Cluster> for Prepare {
         let host = self.recovery.first().host();
         if *is_ready {
             Probe::Done(tr!(
-                "the restored data waits on {host}, with revision {revision}",
+                "the restored data is staged on {host}, at revision {revision}",
                 host,
                 revision = self.recovery.record.revision
             ))

@@ -147,7 +147,10 @@ impl Replace {
             let question =
                 tr!("Is {hosts} powered off?" | "Are these {n} powered off: {hosts}?" % recovery.lost.len(), hosts);
             plan.view.condition.get_or_insert(question);
-            plan.warn(tr!("{hosts} must stay off. If you can start them with their disks, do that instead", hosts));
+            plan.warn(tr!(
+                "{hosts} must stay powered off. If you can boot them from their original disks, do that instead",
+                hosts
+            ));
         }
         plan.warn(&chosen.loss);
         plan.note(tr!("the data comes from {place}", place = chosen.source.place));
@@ -222,8 +225,8 @@ impl StepOn<Cluster> for Replace {
         {
             findings.push(Finding::block(
                 Some(host),
-                trs!("its etcd has new writes since the plan"),
-                trs!("the restored data lacks them"),
+                trs!("its etcd has accepted writes since the plan was made"),
+                trs!("the restored data does not include them"),
                 trs!("run again, and check the new plan"),
             ));
         }

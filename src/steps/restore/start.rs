@@ -76,7 +76,7 @@ impl StepOn<Node> for StartApi {
             return Ok(None);
         }
         if self.is_on_trial(cx).await? {
-            return Ok(Some(tr!("the apiserver has not been ready on the restored data yet")));
+            return Ok(Some(tr!("the apiserver has not become ready with the restored data yet")));
         }
         Ok(cx.missing(&ApiserverHealthy(cx.api_at(node))).await?.pop())
     }
@@ -91,7 +91,7 @@ impl StepOn<Node> for StartApi {
     fn probe(&self, _: &Ctx, node: &Node, missing: &Self::State) -> Probe {
         match missing {
             Some(why) => Probe::Todo(why.clone()),
-            None if self.recovery.has_kubernetes() => Probe::Done(tr!("the API answers on {host}", host = node.name)),
+            None if self.recovery.has_kubernetes() => Probe::Done(tr!("the API responds on {host}", host = node.name)),
             None => Probe::Done(tr!("the restored data is in use")),
         }
     }
@@ -168,9 +168,9 @@ impl StepOn<Node> for StartControllers {
 
     fn probe(&self, _: &Ctx, _: &Node, run: &bool) -> Probe {
         if *run {
-            Probe::Done(tr!("controller-manager and scheduler run"))
+            Probe::Done(tr!("controller-manager and scheduler are running"))
         } else {
-            Probe::Todo(tr!("controller-manager and scheduler do not run on the restored data"))
+            Probe::Todo(tr!("controller-manager and scheduler are not running on the restored data yet"))
         }
     }
 

@@ -67,7 +67,7 @@ pub async fn add_tools(cx: &Ctx, host: &HostName, etcd_pid: Option<u32>, plan: &
     let manifests = Manifests::read_with_parked(&cx.remote, host, &layout.kube.manifests).await?;
     let Some(image) = manifests.pod(Program::Etcd).map(|pod| pod.image.clone()).filter(|image| is_image(image)) else {
         return fail(tr!(
-            "{host}: {path} names no image; restore that file",
+            "{host}: {path} does not specify an image; restore that file",
             host,
             path = layout.etcd.config.display()
         ));

@@ -54,9 +54,9 @@ impl Verify {
             // An apiserver that lacks their key answers with an error.
             api.raw("/api/v1/secrets?limit=5").await?;
         }
-        answers.results.push(tr!("each apiserver is ready, and reads Secrets"));
+        answers.results.push(tr!("each apiserver is ready and can read Secrets"));
         let Some((controllers, report)) = self.controllers(cx).zip(kubelets(cx, &self.0, &self.0.survivors)) else {
-            answers.results.push(tr!("the kubelets cannot report until the endpoint leads to a master"));
+            answers.results.push(tr!("the kubelets cannot report their status until the endpoint points to a master"));
             return Ok(());
         };
         answers

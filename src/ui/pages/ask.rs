@@ -17,7 +17,7 @@ pub fn fill(model: &Model, ask: &Ask, sheet: &mut Sheet<'_>) {
     match ask {
         Ask::HostKeys(keys, file) => {
             *title = span(tr!("Trust this host key?" | "Trust these {n} host keys?" % keys.len()), Tone::Strong);
-            head.prose(trs!("Another machine could be answering. Compare on the console of each host:"), Tone::Plain);
+            head.prose(trs!("To rule out an impostor, compare the fingerprint on each host's console:"), Tone::Plain);
             let command = "for key in /etc/ssh/ssh_host_*_key.pub; do ssh-keygen -lf $key; done";
             head.code("$ ", command, Tone::Plain);
             head.blank();

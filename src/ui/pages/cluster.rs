@@ -48,8 +48,8 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         return fill_details(model, findings, sheet);
     }
     let question = match model.list {
-        Some(List::Ways { .. }) => trs!("The API's endpoint leads only to this master. Which way out?"),
-        Some(_) => trs!("Which master? Its plan comes next."),
+        Some(List::Ways { .. }) => trs!("The API endpoint points only to this master. Choose a solution:"),
+        Some(_) => trs!("Choose a master to see the plan."),
         None => trs!("Actions"),
     };
     sheet.label = span(question, Tone::Strong);
@@ -110,7 +110,7 @@ fn add_problems(model: &Model, problems: &[&Finding], rows: usize, lines: &mut L
         let mut lines = Lines::new(width);
         add_headline(finding, &mut lines);
         if with_causes {
-            add_part(trs!("causes"), &finding.consequences(), &mut lines);
+            add_part(trs!("effects"), &finding.consequences(), &mut lines);
         }
         add_part(trs!("fix"), &offers::fix(model, finding), &mut lines);
         lines.selectable(0, finding.into());

@@ -91,7 +91,7 @@ fn master(model: &Model, observed: &Observed, node: &Node) -> Row {
         Some(seen) if seen.facts.listeners.iter().all(|(port, _)| *port != model.cluster.api_port(node)) => {
             if node.role == Role::New { State::Absent } else { State::Bad(trs!("DOWN")) }
         }
-        Some(_) if observed.nodes.is_err() => State::Bad(trs!("FAILS")),
+        Some(_) if observed.nodes.is_err() => State::Bad(trs!("ERROR")),
         Some(_) => State::Well(trs!("ok")),
     };
     Row {

@@ -44,7 +44,7 @@ pub fn fill<'m>(model: &'m Model, request: &ConfirmRequest, sheet: &mut Sheet<'m
 /// Adds what `y` does.
 pub(super) fn add_answer(model: &Model, request: &ConfirmRequest, sheet: &mut Sheet<'_>) {
     if request.changed {
-        sheet.head.prose(trs!("! This step has changed since you approved it. Read it again."), Tone::Warn);
+        sheet.head.prose(trs!("! This step has changed since you approved it. Review it again."), Tone::Warn);
     }
     let answer = match &request.type_this {
         Some(word) => tr!("approve: then type {word}", word),

@@ -42,7 +42,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let all = ended.saturating_sub(run.began);
     let [all, running] =
         [all, run.steps.iter().filter_map(StepRow::took).sum::<Duration>().min(all)].map(text::duration);
-    sheet.body.fact(trs!("time"), &tr!("{all}, of which {running} running", all, running), Tone::Plain);
+    sheet.body.fact(trs!("time"), &tr!("{all} in total, {running} running", all, running), Tone::Plain);
     add_changes(model, &mut sheet.body);
 
     let lines = &mut sheet.body;

@@ -55,9 +55,9 @@ fn fill_failed<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>
     sheet.tone = Tone::Bad;
     match (model.run.chosen, &failure.undo) {
         (Some(Choice::Undo), Some(undo)) => {
-            sheet.entitle(&tr!("Undo this step: {title}?", title), Tone::Strong);
+            sheet.entitle(&tr!("Roll back this step: {title}?", title), Tone::Strong);
             sheet.commands.extend(undo.actions.iter().map(|action| as_text(action).into()));
-            sheet.answer(model, "y", trs!("undo, then stop; Esc goes back"));
+            sheet.answer(model, "y", trs!("roll back and stop; Esc cancels"));
             if model.details {
                 add_work(&Work::of_actions(&undo.actions), usize::MAX, &mut sheet.body);
                 sheet.body.heading(&tr!("Exact script: {title}", title = tr!("Undo: {title}", title)));
@@ -72,7 +72,7 @@ fn fill_failed<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>
             sheet
                 .body
                 .prose(trs!("skip: leave this step as it is and continue; later steps do not need it"), Tone::Plain);
-            return sheet.answer(model, "y", trs!("skip; Esc goes back"));
+            return sheet.answer(model, "y", trs!("skip; Esc cancels"));
         }
         (None, _) => {}
     }
@@ -80,13 +80,14 @@ fn fill_failed<'m>(model: &'m Model, failure: &'m Failure, sheet: &mut Sheet<'m>
     sheet.entitle(&tr!("✗ {word}: {title}", word, title), Tone::Bad);
     add_failure(model, failure, sheet);
     let undo = failure.undo.as_ref().map(|undo| {
-        tr!("undo this step (one action), then stop" | "undo this step ({n} actions), then stop" % undo.actions.len())
+        tr!("roll back this step (one action), then stop"
+            | "roll back this step ({n} actions), then stop" % undo.actions.len())
     });
     let skip =
         failure.skippable.then(|| tr!("skip: leave this step as it is and continue; later steps do not need it"));
     let choices = [
         ("r", Ok(tr!("retry: check the cluster again, then continue"))),
-        ("u", undo.ok_or(trs!("undo: not possible; the line \"now\" says why"))),
+        ("u", undo.ok_or(trs!("undo: not possible; see \"now\" for the reason"))),
         ("s", skip.ok_or(trs!("skip: not possible, later steps need this one"))),
         ("q", Ok(tr!("stop here; you can continue later"))),
     ];
@@ -114,7 +115,7 @@ pub(super) fn add_failure<'m>(model: &'m Model, failure: &'m Failure, sheet: &mu
     }
     let is_undone = model.run.index(&failure.step).is_some_and(|at| model.run.steps[at].state == StepState::Undone);
     let fix = found.map_or("", |finding| &finding.fix);
-    lines.fact(trs!("now"), if is_undone { trs!("undone") } else { &failure.left }, Tone::Plain);
+    lines.fact(trs!("now"), if is_undone { trs!("rolled back") } else { &failure.left }, Tone::Plain);
     lines.fact(trs!("fix"), fix, Tone::Strong);
     if !failure.output.is_empty() {
         lines.heading(trs!("Last lines of output"));

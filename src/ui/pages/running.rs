@@ -59,7 +59,7 @@ fn add_doing(model: &Model, step: &StepRow, lines: &mut Lines) {
             doing.and_then(|doing| Some(step.view()?.actions.get(doing.action?)?.line())).unwrap_or_default()
         }
         _ if model.run.asks_again => tr!("Preparing the prompt for the {pace}.", pace = model.run.pace.name()),
-        (_, StepState::Verifying) => tr!("Checking that the step has had its effect."),
+        (_, StepState::Verifying) => tr!("Verifying that the step took effect."),
         _ => tr!("Reading the cluster; this changes nothing."),
     };
     lines.prose(&words, Tone::Strong);
@@ -78,7 +78,7 @@ fn add_progress(model: &Model, doing: &Doing, lines: &mut Lines) {
         }
         Some(ActionProgress::Waiting { deadline, .. }) => {
             let until = model.now.clock_at(doing.since + Duration::from_secs(deadline));
-            lines.gauge(elapsed.as_secs(), deadline, &tr!("since {since}, at most until {until}", since, until));
+            lines.gauge(elapsed.as_secs(), deadline, &tr!("since {since}, times out at {until}", since, until));
         }
         _ => lines.line(tr!("since {since}", since), Tone::Dim),
     }

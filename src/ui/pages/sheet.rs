@@ -96,8 +96,8 @@ impl Sheet<'_> {
 
     pub(super) fn add_finding(&mut self, finding: &Finding) {
         add_headline(finding, &mut self.body);
-        add_part(trs!("causes"), &finding.consequences(), &mut self.body);
-        add_part(trs!("why"), &finding.why, &mut self.body);
+        add_part(trs!("effects"), &finding.consequences(), &mut self.body);
+        add_part(trs!("impact"), &finding.why, &mut self.body);
         add_part(trs!("fix"), &finding.fix, &mut self.body);
         self.add_quoted(&finding.fix);
     }
@@ -163,7 +163,7 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
     };
     let page = &mut sheet;
     if model.is_typing(&Field::Help) {
-        page.entitle(trs!("Keys of this page. Only y approves, and only at a prompt."), Tone::Strong);
+        page.entitle(trs!("Keys on this page. Only y approves, and only at a prompt."), Tone::Strong);
         page.selected = menu::add(model, &mut page.body);
         return sheet;
     }

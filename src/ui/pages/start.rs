@@ -36,7 +36,7 @@ pub fn fill(model: &Model, sheet: &mut Sheet<'_>) {
 pub fn items(model: &Model) -> Vec<Item> {
     let start = &model.start;
     match model.list {
-        Some(List::Walks) => headed(trs!("Guided walk"), lessons(&start.walks, Place::Walk)),
+        Some(List::Walks) => headed(trs!("Guided tour"), lessons(&start.walks, Place::Walk)),
         Some(List::Drills) => headed(trs!("Drills (* easy, *** hard):"), lessons(&start.drills, Place::Drill)),
         Some(List::Clusters) => headed(trs!("My clusters"), clusters(model)),
         _ => [
@@ -81,7 +81,7 @@ fn training(model: &Model) -> Vec<Item> {
     let solved = start.drills.iter().filter(|drill| drill.points.is_some()).count();
     let drills = tr!("find and fix a fault; {solved} of {all} solved", solved, all = start.drills.len());
     vec![
-        Item { aside: total(&start.walks), ..Item::new(trs!("Guided walk"), walk, Does::List(List::Walks)) },
+        Item { aside: total(&start.walks), ..Item::new(trs!("Guided tour"), walk, Does::List(List::Walks)) },
         Item { aside: total(&start.drills), ..Item::new(trs!("Drills"), drills, Does::List(List::Drills)) },
     ]
 }

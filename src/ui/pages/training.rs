@@ -34,7 +34,7 @@ pub fn fill_quiz<'m>(model: &Model, quiz: &Quiz, step: &'m StepRow, sheet: &mut 
     if chosen != posed.right {
         lines.prose(&tr!("✗ Wrong: {answer}", answer = posed.choices[chosen]), Tone::Bad);
     }
-    lines.prose(&tr!("✓ Right: {answer}", answer = posed.choices[posed.right]), Tone::Good);
+    lines.prose(&tr!("✓ Correct: {answer}", answer = posed.choices[posed.right]), Tone::Good);
     lines.prose(&posed.why, Tone::Plain);
     let work = &model.run.brief.first_work;
     if !work.is_empty() {

@@ -84,7 +84,7 @@ fn cells(model: &Model, group: &Group, name_width: usize) -> ([String; 4], Tone)
     let (sign, state, tone) = group.state.describe();
     let (state, tone) = match (group.state, group.renewal) {
         (State::OnDisk, Renewal::Kubelet) => (trs!("kubelet rotates it"), Tone::Dim),
-        (State::OnDisk, Renewal::Never) => (trs!("CA, is not renewed"), Tone::Dim),
+        (State::OnDisk, Renewal::Never) => (trs!("CA, not renewed"), Tone::Dim),
         _ => (state, tone),
     };
     let role = format!("{sign} {}", text::fit(&group.members[0].role, name_width));

@@ -299,7 +299,7 @@ pub fn role(membership: &Membership, member: &Member) -> (&'static str, Tone) {
 pub fn health(member: &Member) -> (char, &'static str, Tone) {
     match &member.status {
         _ if !member.started() => ('!', trs!("not started"), Tone::Warn),
-        Err(_) => ('✗', trs!("no answer"), Tone::Bad),
+        Err(_) => ('✗', trs!("no response"), Tone::Bad),
         Ok(status) if status.leader == 0 => ('!', trs!("no leader"), Tone::Bad),
         // A member with an alarm still votes.
         Ok(status) if !status.errors.is_empty() && member.in_quorum() => ('!', trs!("alarm"), Tone::Bad),

@@ -31,7 +31,7 @@ pub fn position(model: &Model) -> Span<'static> {
     match model.journal.arrived() {
         None => span(trs!("following"), Tone::Dim),
         Some(new) => {
-            span(tr!("paused, {n} new line; End follows" | "paused, {n} new lines; End follows" % new), Tone::Warn)
+            span(tr!("paused, {n} new line; End resumes" | "paused, {n} new lines; End resumes" % new), Tone::Warn)
         }
     }
 }

@@ -199,7 +199,7 @@ pub fn of<'m>(model: &'m Model, host: &Node) -> Option<&'m NodeSeen> {
 
 /// How many nodes are Ready.
 pub fn summary(model: &Model) -> Span<'static> {
-    let Some((seen, at)) = &model.nodes.last else { return span(trs!("no answer from the API"), Tone::Warn) };
+    let Some((seen, at)) = &model.nodes.last else { return span(trs!("API is not responding"), Tone::Warn) };
     let ready = model.nodes.ready();
     let all = seen.nodes.len();
     let tone = if ready < all { Tone::Warn } else { Tone::Dim };

@@ -17,7 +17,7 @@ pub fn finding(prefix: &str, finding: &Finding) -> Vec<String> {
     let host = finding.host.as_ref().map(|h| format!(" {h}")).unwrap_or_default();
     let mut lines = prefixed(prefix, &format!("{word} {}{host}: {}", finding.code.word(), finding.what));
     let causes = finding.consequences();
-    for (label, content) in [(trs!("causes"), &causes), (trs!("why"), &finding.why), (trs!("fix"), &finding.fix)] {
+    for (label, content) in [(trs!("effects"), &causes), (trs!("impact"), &finding.why), (trs!("fix"), &finding.fix)] {
         if !content.trim().is_empty() {
             lines.extend(prefixed(prefix, &format!("  {label}: {content}")));
         }
@@ -88,7 +88,7 @@ fn describe_member(member: &Member) -> String {
     let name = if member.started() { member.name.as_str() } else { trs!("(not started)") };
     let role = if member.learner { trs!("learner") } else { trs!("voter") };
     let words = match &member.status {
-        Err(why) => tr!("no answer: {why}", why),
+        Err(why) => tr!("no response: {why}", why),
         Ok(s) => tr!(
             "{version}, revision {revision}, {size}",
             version = s.version,

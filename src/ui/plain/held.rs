@@ -20,8 +20,8 @@ impl Held {
     }
 
     pub fn into_lines(self) -> Vec<String> {
-        let gap = tr!("[run] {n} earlier line is left out; -v prints all"
-            | "[run] {n} earlier lines are left out; -v prints all" % self.dropped);
+        let gap = tr!("[run] {n} earlier line is omitted; -v prints all"
+            | "[run] {n} earlier lines are omitted; -v prints all" % self.dropped);
         (self.dropped > 0).then_some(gap).into_iter().chain(self.last).collect()
     }
 }

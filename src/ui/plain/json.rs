@@ -1,4 +1,4 @@
-//! Events and plans as JSON, one object per line. `docs/json.md` describes them.
+//! Events and plans as JSON, one object per line. `docs/reference/json.md` describes them.
 
 use std::time::Duration;
 

@@ -154,7 +154,7 @@ impl Plain {
             StepState::Verifying => trs!("verifying").to_owned(),
             StepState::Done(took) => tr!("done in {took}", took = text::duration(*took)),
             StepState::Failed(why) => tr!("failed: {why}", why),
-            StepState::Undone => trs!("undone").to_owned(),
+            StepState::Undone => trs!("rolled back").to_owned(),
             StepState::Skipped => trs!("skipped, left as it is").to_owned(),
         };
         self.step(id, &words)
@@ -165,7 +165,7 @@ impl Plain {
         let index = self.steps.iter().position(|step| step.id == *id);
         match index.filter(|_| self.detail == Detail::Brief) {
             None => tr!("running"),
-            Some(_) if self.has_failed => tr!("undoing this step"),
+            Some(_) if self.has_failed => tr!("rolling back this step"),
             Some(index) => {
                 let title = &self.steps[index].title;
                 tr!("running {number}/{of}: {title}", number = index + 1, of = self.steps.len(), title)
@@ -202,7 +202,7 @@ impl Plain {
         lines.extend(failure.refused.iter().flat_map(|refusal| finding(&tr!("{id} blocked:", id), refusal)));
         if let Some(undo) = &failure.undo {
             let actions = tr!("{n} action" | "{n} actions" % undo.actions.len());
-            let words = tr!("undo possible ({actions}), until: {until}", actions, until = undo.until);
+            let words = tr!("rollback possible ({actions}), until: {until}", actions, until = undo.until);
             lines.extend(self.step(id, &words));
         }
         lines

@@ -45,19 +45,19 @@ pub fn reject_paste(model: &mut Model) {
     if let Some((_, typed)) = &mut model.field {
         typed.clear();
     }
-    model.say(trs!("Pasted text approves nothing: type your answer."));
+    model.say(trs!("Pasted text cannot approve a step: type your answer."));
 }
 
 /// Handles `y`.
 pub fn press(model: &mut Model) {
     match model.question() {
-        None => model.say(trs!("There is no question on this page.")),
+        None => model.say(trs!("There is nothing to confirm on this page.")),
         Some(_) if model.settled() => {
             model.timing.answer = Some((Action::Yes, model.now.at));
         }
         Some(_) => {
             model.timing.quiet_since = model.now.at;
-            model.say(trs!("y came too early: read the question, then press y again"));
+            model.say(trs!("y was pressed too soon: read the prompt, then press y again"));
         }
     }
 }

@@ -103,7 +103,7 @@ fn run_action(model: &mut Model, action: Action) {
             model.scroll.remove(&model.page);
         }
         Action::NextMatch | Action::PreviousMatch if model.search.0.is_empty() => {
-            model.say(trs!("n is for a search. There is no key for \"no\": nothing runs without y."));
+            model.say(trs!("n finds the next match. You need not answer \"no\": nothing runs without y."));
         }
         Action::NextMatch | Action::PreviousMatch => search(model, action == Action::NextMatch),
         Action::Copy => match view::open(model).commands.join("\n") {
@@ -111,7 +111,7 @@ fn run_action(model: &mut Model, action: Action) {
             commands => model.effects.push(Effect::Copy(commands)),
         },
         Action::Suspend if model.stage == Stage::Run => {
-            model.say(trs!("banister cannot be suspended in a run: the cluster lock would expire."));
+            model.say(trs!("banister cannot be suspended during a run: the cluster lock would expire."));
         }
         Action::Suspend => model.effects.push(Effect::Suspend),
         _ if !model.asks.is_empty() || model.fatal.is_some() => {}

@@ -78,9 +78,9 @@ fn they_harm_no_voter_and_no_other_cluster() {
         let first = stopped_add(&practice).await;
         make_old(&first, 3, |_, _| ());
         let other = cluster(Kubeadm, "10.0.0", 2, false);
-        first.assert_undo_is_blocked(&other, "the run log names no cluster").await;
+        first.assert_undo_is_blocked(&other, "the run log does not identify its cluster").await;
         done(&JumpHost::new(), &practice, Masters).await;
-        first.assert_undo_is_blocked(&practice, "master02 is a member of etcd").await;
+        first.assert_undo_is_blocked(&practice, "master02 is an etcd member").await;
     });
 }
 
@@ -107,7 +107,7 @@ fn they_restore_no_certificate_beside_another_key() {
         done(&jump_host, &practice, Renew::ALL).await;
         make_old(&jump_host, 3, |_, _| ());
         practice.with(|world| others::kubeadm_certs_renew(world, &HostName::new("master01")));
-        jump_host.assert_undo_is_blocked(&practice, "server.crt on master01 has another key now").await;
+        jump_host.assert_undo_is_blocked(&practice, "server.crt on master01 now has a different key").await;
     });
 }
 

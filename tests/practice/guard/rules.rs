@@ -107,7 +107,7 @@ fn rule_1_no_host_or_node_of_another_cluster_changes() {
             kubeconfig: "/etc/kubernetes/admin.conf".into(),
         };
         let deletes = move |plan: &mut Plan| plan.add(DeleteNode { at: at.clone(), node: "node01".into() });
-        assert_refused(&desk, "node node01 is another machine, at 10.0.0.51 (rule 1", deletes).await;
+        assert_refused(&desk, "node node01 is a different machine, at 10.0.0.51 (rule 1", deletes).await;
 
         let other = cluster(Kubeadm, "10.0.0", 1, false).read_text("master01:/etc/kubernetes/pki/ca.crt");
         desk.practice.write_text("node01:/etc/kubernetes/pki/ca.crt", &other.unwrap()).unwrap();
@@ -119,7 +119,7 @@ fn rule_1_no_host_or_node_of_another_cluster_changes() {
 #[test]
 fn rule_2_a_member_keeps_what_it_needs_and_does_not_stop() {
     in_still_time(async {
-        let loses = "master02 is a member of etcd, and would lose";
+        let loses = "master02 is an etcd member, and would lose";
         let stops = "master02 is a voter, and its etcd would stop";
         let aside = |dir: &str| Do::SetAside { dir: dir.into(), to: "/root/aside".into() };
         let pods = desk(Kubeadm, 3);
@@ -159,7 +159,7 @@ fn rule_2_the_data_directory_tells_the_member_of_a_host() {
             member.client_urls = vec!["https://b.etcd.example:2379".into()];
         });
         let aside = Do::SetAside { dir: "/var/lib/etcd".into(), to: "/root/aside".into() };
-        assert_op_is_refused(&desk, "master02 is a member of etcd", "master02", aside).await;
+        assert_op_is_refused(&desk, "master02 is an etcd member", "master02", aside).await;
     });
 }
 
@@ -176,7 +176,7 @@ fn rule_2_a_voter_restarts_only_if_the_question_says_so_and_quorum_holds() {
         assert_eq!(run(&desk, announced).await.outcome, Outcome::Done);
         desk.practice.with(|world| world.power(&host("master03"), Power::Down));
         desk.rest().await;
-        assert_refused(&desk, "etcd has no quorum while master02 stops", announced).await;
+        assert_refused(&desk, "etcd would have no quorum while master02 stops", announced).await;
     });
 }
 
@@ -201,7 +201,7 @@ impl Action for Silent {
 #[test]
 fn rule_3_an_action_cannot_opt_out_by_saying_nothing() {
     in_still_time(async {
-        assert_refused(&desk(HandBuilt, 1), "the approved plan does not have this change", |plan| plan.add(Silent))
+        assert_refused(&desk(HandBuilt, 1), "the approved plan does not include this change", |plan| plan.add(Silent))
             .await;
     });
 }
@@ -243,7 +243,7 @@ fn rule_3_a_file_that_has_changed_since_the_plan_is_not_written() {
 fn rule_4_no_data_and_no_only_key_is_deleted() {
     in_still_time(async {
         let desk = desk(Kubeadm, 2);
-        let alone = "has a private key without a copy";
+        let alone = "contains the only copy of a private key";
         let key = "/etc/kubernetes/pki/apiserver-kubelet-client.key";
         // The simulated masters have the same keys, real ones do not.
         for file in [key, "/etc/kubernetes/scheduler.conf", "/var/lib/kubelet/pki/kubelet-client-current.pem"]
@@ -273,7 +273,7 @@ fn rule_4_no_data_and_no_only_key_is_deleted() {
 
         desk.practice.with(|world| Fault::OldData { host: "node01".into() }.strike(world, &desk.practice.cluster));
         let deletes = Do::RemoveTree { path: "/var/lib/etcd".into() };
-        assert_op_is_refused(&desk, "has etcd's data, and would be deleted (rule 4", "node01", deletes).await;
+        assert_op_is_refused(&desk, "contains etcd data and would be deleted (rule 4", "node01", deletes).await;
     });
 }
 
@@ -295,7 +295,7 @@ fn rule_5_a_run_that_leaves_anything_worse_is_not_done() {
             let ran = run(&desk, move |plan| plan.run(&host(on), write(path, &text))).await;
             let said = format!("{:?}", ran.events);
             assert_eq!(ran.outcome, Outcome::Refused, "{reason}: {}", ran.why);
-            assert!(said.contains(&format!("{reason} does not work any more")) && said.contains("rule 5"), "{said}");
+            assert!(said.contains(&format!("{reason} no longer works")) && said.contains("rule 5"), "{said}");
         }
     });
 }
@@ -325,7 +325,7 @@ fn rule_2_a_voter_pauses_only_if_the_others_have_quorum() {
             let desk = desk(HandBuilt, masters);
             let id = desk.members().await.on(&host("master01")).unwrap().id;
             desk.practice.with(|world| Fault::MemberDown { host: "master03".into() }.strike(world, desk.cluster()));
-            assert_refused(&desk, "etcd has no quorum without", move |plan| plan.add(Pauses(id))).await;
+            assert_refused(&desk, "etcd would have no quorum without", move |plan| plan.add(Pauses(id))).await;
         }
     });
 }

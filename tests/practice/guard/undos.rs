@@ -38,7 +38,7 @@ fn an_add_that_another_machine_has_finished_is_not_undone() {
         let practice = cluster(Kubeadm, "10.0.0", 2, true);
         let first = stopped_add(&practice).await;
         done(&JumpHost::new(), &practice, Masters).await;
-        let reason = "master02 is a member of etcd, and would lose /var/lib/etcd/member (rule 2";
+        let reason = "master02 is an etcd member, and would lose /var/lib/etcd/member (rule 2";
         first.assert_undo_is_blocked(&practice, reason).await;
     });
 }
@@ -54,7 +54,7 @@ fn an_add_that_is_continued_by_hand_is_not_undone() {
             let member = Member { learner: true, ..Member::new(vec!["https://10.0.0.2:2380".into()], "", Some(1)) };
             etcd.members.insert(member.id, member);
         });
-        first.assert_undo_is_blocked(&practice, "master02 is a member of etcd, and would lose").await;
+        first.assert_undo_is_blocked(&practice, "master02 is an etcd member, and would lose").await;
     });
 }
 
@@ -80,7 +80,7 @@ fn a_master_that_serves_keeps_the_programs_that_a_stopped_run_gave_it() {
         first.run_with(&practice, Masters, until("kube.packages")).await;
         second.run_with(&practice, Masters, until("kube.trees")).await;
         done(&first, &practice, Masters).await;
-        second.assert_undo_is_blocked(&practice, "master02 is a master that serves").await;
+        second.assert_undo_is_blocked(&practice, "master02 is an active master").await;
     });
 }
 
@@ -95,7 +95,7 @@ fn a_node_that_has_registered_again_is_not_deleted() {
             let mut nodes = world.kube.stores.values_mut().flat_map(|store| store.nodes.values_mut());
             nodes.find(|node| node.name == "master02").unwrap().created += 3600;
         });
-        jump_host.assert_undo_is_blocked(&practice, "node master02 is not as banister left it").await;
+        jump_host.assert_undo_is_blocked(&practice, "node master02 was modified after banister last changed it").await;
     });
 }
 
@@ -121,7 +121,9 @@ fn the_run_log_of_another_cluster_with_the_same_names_is_refused() {
         // The second one is behind another bastion.
         for net in ["10.99.0", "10.0.0"] {
             let other = cluster(Kubeadm, net, 3, false);
-            jump_host.assert_undo_is_blocked(&other, "the run log is of a cluster with another CA (rule 1").await;
+            jump_host
+                .assert_undo_is_blocked(&other, "the run log belongs to a cluster with a different CA (rule 1")
+                .await;
         }
         done(&jump_host, &practice, Undo).await;
     });
@@ -151,7 +153,12 @@ fn a_renewal_is_not_undone_on_any_host_after_new_keys_on_one() {
         let jump_host = JumpHost::new();
         done(&jump_host, &practice, Renew::ALL).await;
         practice.with(|world| others::kubeadm_certs_renew(world, &HostName::new("master03")));
-        jump_host.assert_undo_is_blocked(&practice, "server.crt on master03 is not as banister left it (rule 3").await;
+        jump_host
+            .assert_undo_is_blocked(
+                &practice,
+                "server.crt on master03 was modified after banister last changed it (rule 3",
+            )
+            .await;
     });
 }
 
@@ -166,7 +173,12 @@ fn an_edit_since_the_run_blocks_the_undo_until_it_is_reversed() {
             let text = practice.read_text(file).unwrap();
             practice.write_text(file, &format!("{text}# mine\n")).unwrap();
             let (host, path) = file.split_once(':').unwrap();
-            jump_host.assert_undo_is_blocked(&practice, &format!("{path} on {host} is not as banister left it")).await;
+            jump_host
+                .assert_undo_is_blocked(
+                    &practice,
+                    &format!("{path} on {host} was modified after banister last changed it"),
+                )
+                .await;
             practice.write_text(file, &text).unwrap();
         }
         done(&jump_host, &practice, Undo).await;

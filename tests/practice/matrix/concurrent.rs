@@ -90,7 +90,7 @@ fn what_the_api_says_when_it_denies_a_change_is_shown() {
             "{error}"
         );
         assert!(error.len() < 700 && !error.contains('\u{1b}'), "{error}");
-        assert!(ran.why.contains("was undone"), "{}", ran.why);
+        assert!(ran.why.contains("was rolled back"), "{}", ran.why);
     });
 }
 

@@ -44,7 +44,7 @@ async fn a_master_that_runs_but_cannot_be_stopped_blocks() {
     let mut outage = Outage::new("kubeadm");
     outage.strike(&MASTERS[1..], |host| Fault::DataLost { host });
     Arc::make_mut(&mut outage.file).masters.keep.pop();
-    outage.assert_blocked(overwriting(newest()), "master03 is not off: port 6443").await;
+    outage.assert_blocked(overwriting(newest()), "master03 is not powered off: port 6443").await;
 }
 
 #[tokio::test(start_paused = true)]

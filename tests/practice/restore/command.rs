@@ -32,5 +32,5 @@ fn approving_all_overwrites_no_quorum() {
 
 #[test]
 fn a_scenario_reads_no_file_of_this_machine() {
-    assert_ends("restore practice:lost-quorum --snapshot prod.db", 2, "reads no backup on this machine");
+    assert_ends("restore practice:lost-quorum --snapshot prod.db", 2, "cannot use backups on this machine");
 }

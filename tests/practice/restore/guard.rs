@@ -51,9 +51,9 @@ async fn a_declared_restore_allows_only_its_own_order() {
     let stops = &Do::StopUnit { unit: "etcd".into() };
     let moves = &Do::MoveToBackup { path: MEMBER.into(), backup: "/var/lib/etcd/old".into() };
     for (reason, replacement, op) in [
-        ("has quorum, and the question did not say", restore(1, false), stops),
+        ("has quorum, and the confirmation did not say", restore(1, false), stops),
         ("master02: etcd still runs", restore(1, true), moves),
-        ("master02 is a member of etcd, and would lose", restore(1, true), &Do::RemoveTree { path: MEMBER.into() }),
+        ("master02 is an etcd member, and would lose", restore(1, true), &Do::RemoveTree { path: MEMBER.into() }),
         ("master02 is a voter", restore(own, true), stops),
         ("master02 is a voter", undo(1, "master01"), stops),
         ("master02 is a voter", undo(1, "master02"), stops),

@@ -115,8 +115,8 @@ async fn each_question_fits_the_smallest_terminal() {
             .finish(Restore::default())
             .await
             .says("powered off: master02 and master03?")
-            .says("pods that the restored data lacks");
+            .says("pods not in the restored data");
         outage.fix(&MASTERS[1..], |host| Fault::HostDown { host });
-        outage.finish(Restore::default()).await.says("a quorum of their own");
+        outage.finish(Restore::default()).await.says("a separate quorum");
     }
 }

@@ -35,7 +35,7 @@ async fn the_newest_whole_source_of_this_cluster_wins() {
     outage.save_on("master02", foreign.snapshot());
     outage.strike(&MASTERS[1..], |host| Fault::DataLost { host });
     let told = outage.finish(newest()).await;
-    told.says("restores master03:/var/backups/etcd.db, the newest of 3 sources").says("it has another CA");
+    told.says("restores master03:/var/backups/etcd.db, the newest of 3 sources").says("its CA is different");
     assert_eq!(outage.maps(), ["first", "second"]);
 }
 
@@ -54,9 +54,10 @@ async fn an_older_source_names_the_objects_that_it_loses() {
             outage.strike(&["master01"], |host| Fault::MemberDown { host });
         }
         let told = outage.finish(from(old)).await;
-        told.says("NOT the newest").says("gone (1): configmaps/shop/created; old again (1): configmaps/shop/changed");
+        told.says("NOT the newest")
+            .says("will be lost (1): configmaps/shop/created; will revert (1): configmaps/shop/changed");
         // A running member does not tell its deletions.
-        assert!(is_running || told.text.contains("there again (1): configmaps/shop/deleted"), "{}", told.text);
+        assert!(is_running || told.text.contains("will reappear (1): configmaps/shop/deleted"), "{}", told.text);
         assert_eq!(outage.maps(), ["changed", "deleted"]);
     }
 }
@@ -91,11 +92,11 @@ async fn a_bad_snapshot_is_refused_before_anything_changes() {
     endless.store.compacted = i64::MAX - 5;
     outage.lose_two();
     for (bytes, reason) in [
-        (good[..good.len() / 2].to_vec(), "it is cut off"),
-        (good[..good.len() - 32].to_vec(), "it has no checksum"),
-        (Vec::new(), "it is cut off"),
-        (vec![b'x'; good.len()], "it is not a snapshot of etcd"),
-        (Outage::new("kubeadm").snapshot(), "it is of another cluster"),
+        (good[..good.len() / 2].to_vec(), "it is truncated"),
+        (good[..good.len() - 32].to_vec(), "it has no trailing checksum"),
+        (Vec::new(), "it is truncated"),
+        (vec![b'x'; good.len()], "it is not an etcd snapshot"),
+        (Outage::new("kubeadm").snapshot(), "it belongs to another cluster"),
         (endless.snapshot(), "it is damaged"),
     ] {
         let reason = format!("cannot be restored: {reason}");

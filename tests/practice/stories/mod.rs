@@ -7,7 +7,7 @@
 //!
 //! `cargo test` plays the first seeds. For 5,000, use
 //! `cargo test --release --test main -- --ignored --nocapture many_stories`.
-//! `docs/testing.md` lists the environment variables that select other stories.
+//! `tests/README.md` lists the environment variables that select other stories.
 
 mod advice;
 mod backups;
@@ -203,7 +203,7 @@ fn a_killed_add_keeps_the_keys_of_a_master_that_has_joined() {
 #[test]
 fn a_restore_finds_a_running_member_by_its_name() {
     let played = play(&generate::story(167));
-    assert!(played.wrong.is_none() && played.to_string().contains("master01 is not off"), "{played}");
+    assert!(played.wrong.is_none() && played.to_string().contains("master01 is not powered off"), "{played}");
 }
 
 /// A renewal comes while a killed restore has parked the manifest of etcd.

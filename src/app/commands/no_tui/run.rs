@@ -76,8 +76,9 @@ pub fn admit(hosts: &Hosts, start: Start, powered_off: &[String], console: &Cons
         must_be_off.map(HostName::plain).filter(|host| powered_off.iter().all(|off| off != host)).collect();
     if !unconfirmed.is_empty() {
         let why = tr!(
-            "{hosts} may still run, even if it does not answer: power it off, then add {flags}"
-                | "{n} hosts do not answer, but may still run ({hosts}): start them if you can; or else power them off, then add {flags}"
+            "{hosts} is unreachable, but may still be running: power it off, then add {flags}"
+                | "{n} hosts are unreachable, but may still be running ({hosts}): start them if you can; \
+             otherwise power them off, then add {flags}"
                     % unconfirmed.len(),
             hosts = listed(&unconfirmed),
             flags = format!("--powered-off {}", unconfirmed.join(" --powered-off "))

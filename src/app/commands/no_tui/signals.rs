@@ -19,7 +19,7 @@ pub async fn until_signal(command: impl Future<Output = Code>, console: &Console
         // The handlers must exist before the command starts.
         biased;
         () = handle_signals(console) => {
-            let why = trs!("a signal came before the first step; nothing was changed");
+            let why = trs!("interrupted by a signal before the first step; nothing was changed");
             console.say([tr!("[run] stopped: {why}", why)]);
             Ok(console.end(Outcome::Stopped.because(why)))
         }

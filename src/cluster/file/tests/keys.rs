@@ -374,7 +374,7 @@ fn the_sample_in_the_docs_is_a_cluster_file() {
 
 #[test]
 fn every_key_is_documented() {
-    let reference = include_str!("../../../../reference/cluster-file.md");
+    let reference = include_str!("../../../../docs/reference/cluster-file.md");
     let groups = [
         ("", build::TOP),
         ("", hosts::HOST),

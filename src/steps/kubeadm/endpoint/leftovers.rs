@@ -58,14 +58,14 @@ async fn search(
     let [kind, group, plural, field] = kind;
     let list = match api.find(&format!("{group}/namespaces/{namespace}/{plural}")).await {
         Ok(list) => list.unwrap_or_default(),
-        Err(why) => return vec![tr!("not searched for the old endpoint: {why}", why)],
+        Err(why) => return vec![tr!("could not search for the old endpoint: {why}", why)],
     };
     let remark = |object: &Value| {
         let name = object["metadata"]["name"].as_str()?;
         let is_ours = kind == "ConfigMap" && except.iter().any(|map| map.name == name);
         let host = &old.iter().find(|one| !is_ours && mentions(&object[field], &one.host))?.host;
         let object = clean::line(&format!("{kind} {namespace}/{name}"));
-        Some(tr!("not changed: {object} names {host}; edit it, and restart its pods", object, host))
+        Some(tr!("not changed: {object} refers to {host}; edit it, and restart its pods", object, host))
     };
     list["items"].as_array().into_iter().flatten().filter_map(remark).collect()
 }
@@ -90,8 +90,13 @@ pub(super) async fn nodes_without_login(cx: &Ctx, api: &KubeLook, endpoint: &Api
 pub(super) fn advice_for(nodes: &[NodeSeen], endpoint: &ApiEndpoint) -> Option<String> {
     let nodes = join(nodes.iter().map(|node| &node.name));
     let command = by_hand(endpoint);
-    (!nodes.is_empty())
-        .then(|| tr!("not changed, because banister has no login: {nodes}; run there: `{command}`", nodes, command))
+    (!nodes.is_empty()).then(|| {
+        tr!(
+            "not changed, because banister cannot log in: {nodes}; run this on each of them: `{command}`",
+            nodes,
+            command
+        )
+    })
 }
 
 /// Blocks the removal of a master that works while a node can still depend on it.
@@ -102,8 +107,8 @@ pub(in crate::steps) async fn check_nodes_without_login(cx: &Ctx, api: &KubeLook
     Ok((!nodes.is_empty()).then(|| {
         Finding::block(
             None,
-            tr!("these nodes are not known to use {endpoint}: {nodes}", endpoint, nodes),
-            trs!("they can lose the API together with the master that is removed"),
+            tr!("cannot confirm that these nodes use {endpoint}: {nodes}", endpoint, nodes),
+            trs!("they may lose API access when the master is removed"),
             tr!(
                 "run `{command}` on each of them, then run again; if they do not need that master, remove `endpoint` from the cluster file",
                 command = by_hand(endpoint)

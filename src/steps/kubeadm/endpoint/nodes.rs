@@ -134,7 +134,7 @@ fn show(updates: &[Update<'_>], to: &ApiEndpoint, plan: &mut Plan) {
     }
     for (path, hosts) in left {
         let path = clean::line(&path.to_string_lossy());
-        plan.note(tr!("not changed: {path} on {hosts} names the old endpoint", path, hosts = join(hosts)));
+        plan.note(tr!("not changed: {path} on {hosts} refers to the old endpoint", path, hosts = join(hosts)));
     }
 }
 

@@ -45,9 +45,9 @@ impl StepOn<Node> for OwnApi {
 
     fn probe(&self, _: &Ctx, node: &Node, seen: &Kubeconfigs) -> Probe {
         if seen.0.iter().all(NodeFiles::is_done) {
-            return Probe::Done(tr!("its kubeconfigs depend on no other master"));
+            return Probe::Done(tr!("its kubeconfigs do not depend on another master"));
         }
-        Probe::Todo(tr!("without the endpoint {endpoint}: {stale}", endpoint = self.0, stale = node.name))
+        Probe::Todo(tr!("not using the endpoint {endpoint} yet: {stale}", endpoint = self.0, stale = node.name))
     }
 
     async fn preview(&self, cx: &Ctx, _: &Node, seen: Kubeconfigs, plan: &mut Plan) -> Result<()> {

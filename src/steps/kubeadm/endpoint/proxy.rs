@@ -96,14 +96,14 @@ impl StepOn<Cluster> for RestartProxy {
     fn probe(&self, _: &Ctx, _: &Cluster, Proxies { pods, .. }: &Proxies) -> Probe {
         let nodes = join(pods.iter().filter(|pod| pod.is_stale).map(|pod| &pod.proxy.pod.node));
         if !nodes.is_empty() {
-            return Probe::Todo(tr!("kube-proxy has an old address of the API on {nodes}", nodes));
+            return Probe::Todo(tr!("kube-proxy still uses an old API address on {nodes}", nodes));
         }
         if pods.is_empty() {
-            return Probe::Done(tr!("no pod of kube-proxy has to restart"));
+            return Probe::Done(tr!("no kube-proxy pod needs a restart"));
         }
         let answered = pods.iter().filter(|pod| pod.is_answered).count();
         Probe::Done(tr!(
-            "{answered} of {all} pods of kube-proxy report answers from the endpoint",
+            "{answered} of {all} kube-proxy pods report responses from the endpoint",
             answered,
             all = pods.len()
         ))
@@ -125,7 +125,7 @@ impl StepOn<Cluster> for RestartProxy {
             limit: cluster.max_unavailable.unwrap_or_default(),
             old: pods.into_iter().filter(|pod| pod.is_stale).map(|pod| pod.proxy).collect(),
         });
-        plan.view.unavailable = Some(trs!("changes of Services reach each node some seconds later").into());
+        plan.view.unavailable = Some(trs!("Service changes reach each node a few seconds late").into());
         Ok(())
     }
 }

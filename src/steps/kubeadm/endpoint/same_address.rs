@@ -69,8 +69,8 @@ impl StepOn<Cluster> for Bypass {
 
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Joins) -> Probe {
         match seen.info {
-            _ if seen.is_back => Probe::Done(tr!("the endpoint answers again")),
-            Some(_) => Probe::Todo(tr!("cluster-info names an endpoint that does not answer yet")),
+            _ if seen.is_back => Probe::Done(tr!("the endpoint responds again")),
+            Some(_) => Probe::Todo(tr!("cluster-info points to an endpoint that is not responding yet")),
             None => Probe::Done(tr!("new masters join through {endpoint}", endpoint = seen.through)),
         }
     }
@@ -133,13 +133,13 @@ impl StepOn<Cluster> for Return {
         let nodes = seen.new.iter().filter(|node| !node.is_done()).map(|one| one.node.name.as_str());
         let stale = join(seen.info.iter().map(|info| info.map.name).chain(nodes));
         if !seen.is_back {
-            Probe::Todo(tr!("{endpoint} does not answer yet", endpoint = self.0))
+            Probe::Todo(tr!("{endpoint} is not responding yet", endpoint = self.0))
         } else if !stale.is_empty() {
-            Probe::Todo(tr!("without the endpoint {endpoint}: {stale}", endpoint = self.0, stale))
+            Probe::Todo(tr!("not using the endpoint {endpoint} yet: {stale}", endpoint = self.0, stale))
         } else if !seen.missing.is_empty() {
             Probe::Todo(seen.missing.join("; "))
         } else {
-            Probe::Done(tr!("the endpoint answers again"))
+            Probe::Done(tr!("the endpoint responds again"))
         }
     }
 
@@ -152,7 +152,8 @@ impl StepOn<Cluster> for Return {
         }
         plan_nodes(cx, &self.change(), &maps.at, &seen.new, cx.cluster.worker_batches(), plan).await?;
         if !seen.new.iter().all(NodeFiles::is_done) {
-            plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on the new masters, for some seconds").into());
+            plan.view.unavailable =
+                Some(trs!("`kubectl logs` and `exec` on the new masters, for a few seconds").into());
         }
         let nodes = cut_off(cx);
         if !nodes.is_empty() {

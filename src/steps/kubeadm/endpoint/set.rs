@@ -69,7 +69,7 @@ impl SetEndpoint {
             maps.set(seen, endpoint, plan).await?;
         }
         if !is_outage && nodes.iter().any(NodeFiles::restarts_kubelet) {
-            plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for some seconds").into());
+            plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for a few seconds").into());
         }
         plan.view.notes.extend(other_objects(&maps.api, &change.old, &CHANGED).await);
         plan.view.notes.extend(advice_for(&nodes_without_login(cx, &maps.api, endpoint).await?, endpoint));
@@ -110,8 +110,8 @@ impl StepOn<Cluster> for SetEndpoint {
         let Some(maps) = &seen.maps else {
             return Probe::Blocked(vec![Finding::block(
                 None,
-                trs!("this cluster has no ConfigMap kubeadm-config"),
-                trs!("banister sets an endpoint only in a cluster of kubeadm."),
+                trs!("this cluster has no kubeadm-config ConfigMap"),
+                trs!("banister can only set an endpoint in a kubeadm cluster."),
                 trs!("Remove `endpoint` from the cluster file."),
             )]);
         };
@@ -120,7 +120,7 @@ impl StepOn<Cluster> for SetEndpoint {
         if stale.is_empty() {
             return Probe::Done(format!("controlPlaneEndpoint: {}", self.0));
         }
-        Probe::Todo(tr!("without the endpoint {endpoint}: {stale}", endpoint = self.0, stale))
+        Probe::Todo(tr!("not using the endpoint {endpoint} yet: {stale}", endpoint = self.0, stale))
     }
 
     async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
@@ -132,8 +132,8 @@ impl StepOn<Cluster> for SetEndpoint {
         let blocker = |host: &HostName| {
             Finding::block(
                 Some(host),
-                tr!("from {host}, {endpoint} leads to no apiserver of this cluster", host, endpoint = self.0),
-                trs!("this node would lose the API"),
+                tr!("from {host}, {endpoint} does not reach any apiserver of this cluster", host, endpoint = self.0),
+                trs!("this node would lose API access"),
                 trs!("set up the DNS name, virtual IP or load balancer first, then run again"),
             )
         };
