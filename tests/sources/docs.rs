@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use banister::{inspect::Code, training::drill::Drill};
+use banister::training::drill::Drill;
 use regex::Regex;
 
 use super::tree::{files, files_ending, root};
@@ -15,8 +15,24 @@ pub(super) fn read(path: impl AsRef<Path>) -> String {
     std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
 }
 
+/// Compares a page with its regenerated text, or rewrites it if `INSTA_UPDATE` is `always`.
+pub(super) fn assert_current(path: impl AsRef<Path>, current: &str) {
+    let path = root().join(path);
+    let stored = read(&path);
+    if stored == current {
+        return;
+    }
+    assert!(
+        std::env::var("INSTA_UPDATE").is_ok_and(|mode| mode == "always"),
+        "{} is out of date; run this test with INSTA_UPDATE=always. The first difference: {:#?}",
+        path.display(),
+        stored.lines().zip(current.lines()).find(|(old, new)| old != new)
+    );
+    std::fs::write(path, current).unwrap();
+}
+
 /// All Markdown files.
-fn pages() -> Vec<PathBuf> {
+pub(super) fn pages() -> Vec<PathBuf> {
     let top =
         ["README.md", "README.zh.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"].map(|name| root().join(name));
     let below = ["docs", "tests"].into_iter().flat_map(|dir| files_ending(&root().join(dir), "md"));
@@ -29,7 +45,7 @@ fn code(dir: &str) -> String {
 }
 
 /// The first group of each match.
-fn captures(pattern: &str, text: &str) -> Vec<String> {
+pub(super) fn captures(pattern: &str, text: &str) -> Vec<String> {
     Regex::new(pattern).unwrap().captures_iter(text).map(|found| found[1].to_owned()).collect()
 }
 
@@ -73,12 +89,13 @@ fn every_path_of_the_project_in_a_page_exists() {
 }
 
 #[test]
-fn the_table_in_the_readme_has_every_page() {
-    let readme = read("README.md");
-    let (_, table) = readme.split_once("## Documentation").unwrap();
-    for page in files_ending(&root().join("docs"), "md") {
-        let link = format!("({})", page.strip_prefix(root()).unwrap().display());
-        assert!(table.contains(&link), "add {link} to the table in README.md");
+fn the_index_has_every_page() {
+    assert!(read("README.md").contains("(docs/README.md)"));
+    let index = read("docs/README.md");
+    let docs = root().join("docs");
+    for page in files_ending(&docs, "md").iter().filter(|page| !page.ends_with("README.md")) {
+        let link = format!("({})", page.strip_prefix(&docs).unwrap().display());
+        assert!(index.contains(&link), "add {link} to docs/README.md");
     }
 }
 
@@ -96,18 +113,8 @@ fn every_asset_is_compiled_in() {
 }
 
 #[test]
-fn the_json_page_has_exactly_the_finding_codes() {
-    let page = read("docs/json.md");
-    let (_, tables) = page.split_once("## Finding codes").unwrap();
-    let listed: BTreeSet<_> = captures(r"(?m)^\| `([^`]+)` \|", tables).into_iter().collect();
-    let codes: BTreeSet<_> = Code::ALL.iter().map(|code| code.word().to_owned()).collect();
-    let differing: Vec<_> = listed.symmetric_difference(&codes).collect();
-    assert!(differing.is_empty(), "only in docs/json.md, or only in the program: {differing:?}");
-}
-
-#[test]
 fn every_variable_of_the_program_is_documented() {
-    let pages = read("docs/files.md") + &read("docs/testing.md");
+    let pages = read("docs/files.md") + &read("tests/README.md");
     let variables = captures(r#""(BANISTER_[A-Z_]+)""#, &code("src"));
     assert!(!variables.is_empty());
     for variable in variables {
@@ -135,14 +142,12 @@ fn every_fault_has_a_test_that_exists() {
     let test_names = |code: &str| captures(r"#\[(?:tokio::)?test.*\n(?:\s*#\[.*\n)*\s*(?:async )?fn (\w+)\(", code);
     let all_tests = test_names(&(code("src") + &code("tests")));
     let lab_tests = test_names(&code("tests/lab"));
-    let documented = failures("docs/faults.md");
-    let tested = failures("tests/faults.md");
-    assert!(!documented.is_empty());
-    assert_eq!(documented.len(), tested.len(), "docs/faults.md and tests/faults.md must have the same rows");
-    for (fault, row) in documented.iter().zip(&tested) {
-        assert_eq!(fault[0], row[0]);
-        let without_root = captures(r"`(\w+)`", &row[1]);
-        let in_lab = captures(r"`(\w+)`", &row[2]);
+    let faults = failures("tests/faults.md");
+    assert!(!faults.is_empty());
+    for row in &faults {
+        assert!(!row[1].is_empty() && !row[2].is_empty(), "no expected result or no recovery for: {}", row[0]);
+        let without_root = captures(r"`(\w+)`", &row[3]);
+        let in_lab = captures(r"`(\w+)`", &row[4]);
         assert!(!without_root.is_empty() || !in_lab.is_empty(), "no test for: {}", row[0]);
         for name in without_root {
             assert!(all_tests.contains(&name), "tests/faults.md: {name} is not a test");
