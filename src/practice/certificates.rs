@@ -46,7 +46,7 @@ enum Usage {
     Both,
 }
 
-fn field(name: &str) -> DnType {
+pub fn field(name: &str) -> DnType {
     match name {
         "C" => DnType::CountryName,
         "ST" => DnType::StateOrProvinceName,

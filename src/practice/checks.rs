@@ -7,15 +7,27 @@ use serde::Deserialize;
 
 use super::{
     Practice,
-    kube::{apiserver::Apiserver, calico::NODENAME, docker, kubelet, process::Process, tokens::Verifier},
+    consequences::has_data,
+    kube::{
+        apiserver::Apiserver,
+        calico::NODENAME,
+        docker, kubelet,
+        process::{CONTROL_PLANE, Process},
+        tokens::Verifier,
+    },
+    units,
     world::World,
 };
-use crate::cluster::{Cluster, HostName};
+use crate::cluster::{Cluster, HostName, Node};
 
 /// Condition that holds when a fault is fixed.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(tag = "is", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Check {
+    /// Every surviving master runs its components on the original data, and every surviving node is Ready.
+    Works,
+    /// A unit starts at boot.
+    Enabled { host: String, unit: String },
     /// The file system is writable and has free space.
     Writable { host: String },
     /// systemd can start etcd on the host.
@@ -32,9 +44,9 @@ pub enum Check {
     AgentReady { host: String },
     /// All apiservers run with the same key for service account tokens, and all masters have the same `sa.key`.
     AccountKeysSame,
-    /// All apiservers run with the same client CA, and all masters have the same `ca-key.pem`.
+    /// All apiservers run with the same client CA, and all masters have the same CA key.
     ClusterCaSame,
-    /// The apiserver of the master runs, and its `--etcd-servers` contains every existing master.
+    /// The apiserver of the master runs, and its `--etcd-servers` contains its own member.
     EtcdServers { host: String },
     /// The proxy of the worker runs with the current `nginx.conf` and forwards to at least one master.
     ProxyInForce { host: String },
@@ -58,7 +70,15 @@ impl Check {
                 let files = &world.hosts.get(&HostName::new(host))?.files;
                 files.writable().is_ok() && files.free > 0
             }
-            Self::UnitStarts { host } => world.hosts.get(&HostName::new(host))?.broken.is_none(),
+            Self::Works => works(world, cluster),
+            Self::UnitStarts { host } => {
+                let host = world.hosts.get(&HostName::new(host))?;
+                let drop_ins = host.files.children("/etc/systemd/system/etcd.service.d".as_ref());
+                let drop_ins = drop_ins.iter().filter(|path| path.extension().is_some_and(|end| end == "conf"));
+                let text = drop_ins.filter_map(|path| host.files.text(path)).collect::<Vec<_>>().join("\n");
+                units::missing_in_sandbox(host, &text).is_none()
+            }
+            Self::Enabled { host, unit } => units::enabled(world.hosts.get(&HostName::new(host))?, unit),
             Self::CatchesUp => world.etcd.clusters.values().all(|c| c.catch_up.is_some()),
             Self::NoMember { host } => {
                 world.etcd.clusters.values().flat_map(|c| c.members.values()).all(|m| m.name != *host)
@@ -86,11 +106,12 @@ impl Check {
             }
             Self::ClusterCaSame => {
                 are_same(masters.iter().map(|m| Some(apiserver(world, &m.name)?.ca.clone())))
-                    && are_same(files(world, cluster, "ca-key.pem"))
+                    && ["ca-key.pem", "ca.key"].iter().any(|name| are_same(files(world, cluster, name)))
             }
             Self::EtcdServers { host } => {
                 let known: Vec<_> = apiserver(world, &HostName::new(host))?.etcd.iter().map(SocketAddr::ip).collect();
-                masters.iter().all(|m| known.contains(&m.address))
+                let own = cluster.node(&HostName::new(host))?.address;
+                known.iter().any(|address| address.is_loopback() || *address == own)
             }
             Self::ProxyInForce { host } => {
                 let name = HostName::new(host);
@@ -100,6 +121,35 @@ impl Check {
             }
         })
     }
+}
+
+fn works(world: &World, cluster: &Cluster) -> bool {
+    let has_survived = |node: &&Node| !world.hosts[&node.name].is_destroyed;
+    let masters = || cluster.masters.keep.iter().filter(has_survived);
+    let etcd_of = |master: &Node| apiserver(world, &master.name)?.etcd(world, &master.name);
+    let etcd = masters().find_map(etcd_of).and_then(|id| world.etcd.clusters.get(&id));
+    let Some((etcd, objects)) = etcd.and_then(|etcd| Some((etcd, world.kube.stores.get(&etcd.id)?))) else {
+        return false;
+    };
+    let is_complete = |master: &Node| {
+        let serving =
+            world.kube.processes.iter().filter(|one| one.host == master.name && one.serves(world.clock.now()));
+        let mut members =
+            world.etcd.processes.iter().filter(|one| one.host == master.name && !one.config.forces_new_cluster);
+        serving.count() == CONTROL_PLANE.len()
+            && etcd_of(master) == Some(etcd.id)
+            && apiserver(world, &master.name).is_some_and(|api| api.providers.reads_all(objects))
+            && members
+                .any(|one| etcd.leader_seen_by(one.member) != 0 && etcd.voters().any(|voter| voter.id == one.member))
+    };
+    let is_ready = |node: &Node| {
+        world.kube.kubelets.contains_key(&node.name)
+            && objects.nodes.values().any(|object| object.host == node.name && object.condition(world)[0] == "True")
+    };
+    has_data(&etcd.store)
+        && etcd.alarms.is_empty()
+        && masters().all(is_complete)
+        && masters().chain(&cluster.workers).all(is_ready)
 }
 
 /// Configuration of a master's apiserver; `None` if it does not serve.

@@ -192,7 +192,7 @@ impl Files {
         if old.is_some_and(|e| e.kind == Kind::Dir) {
             return Err(Errno::IsDir);
         }
-        let size = bytes.len() as u64;
+        let size = length(&bytes);
         let freed = old.map_or(0, held);
         // Both files need space: the new one is complete before it replaces the old one.
         if self.free < size.max(1) {
@@ -331,10 +331,21 @@ fn moved(path: &Path, from: &Path, to: &Path) -> PathBuf {
     to.iter().chain(path.iter().skip(from.iter().count())).collect()
 }
 
+const SPARSE: &[u8] = b"\0sparse";
+
+/// The content of a file that takes this much space on the simulated disk, but none in memory.
+pub fn sparse(size: u64) -> Bytes {
+    [SPARSE, &size.to_be_bytes()].concat().into()
+}
+
+fn length(bytes: &[u8]) -> u64 {
+    bytes.strip_prefix(SPARSE).and_then(|size| size.try_into().ok()).map_or(bytes.len() as u64, u64::from_be_bytes)
+}
+
 /// Size that `stat` prints. For a directory, this is one block.
 pub fn size(entry: &Entry) -> u64 {
     match &entry.kind {
-        Kind::File(bytes) => bytes.len() as u64,
+        Kind::File(bytes) => length(bytes),
         Kind::Dir => 4096,
         Kind::Link(to) => to.as_os_str().len() as u64,
     }
@@ -342,7 +353,7 @@ pub fn size(entry: &Entry) -> u64 {
 
 /// Disk space that an entry uses, in bytes.
 fn held(entry: &Entry) -> u64 {
-    if let Kind::File(bytes) = &entry.kind { bytes.len() as u64 } else { 0 }
+    if let Kind::File(bytes) = &entry.kind { length(bytes) } else { 0 }
 }
 
 /// SHA-256 of a regular file; `None` for other entries.

@@ -38,6 +38,8 @@ pub struct Line {
     pub slow: Duration,
     /// Whether the output contains terminal escape sequences that could move the operator's cursor.
     pub hostile: bool,
+    /// The rate that `tc` has set on its link.
+    pub rate_limit: Option<String>,
 }
 
 /// Ports that firewalld opens.
@@ -85,6 +87,8 @@ pub struct Host {
     /// Error of the host's clock in milliseconds.
     pub clock_ms: i64,
     pub power: Power,
+    /// Whether it can never be switched on again.
+    pub is_destroyed: bool,
     pub line: Line,
     /// Operation that is changing the host right now.
     pub busy: Option<String>,
@@ -122,6 +126,7 @@ impl Host {
             selinux: None,
             clock_ms: 0,
             power: Power::Up,
+            is_destroyed: false,
             line: Line::default(),
             busy: None,
             broken: None,
@@ -146,6 +151,11 @@ impl Host {
     /// Time of the last boot, in seconds since the epoch.
     pub fn boot(&self) -> i64 {
         self.epoch_ms() / 1000 - i64::try_from(self.ticks() / 100).unwrap_or(0)
+    }
+
+    /// Converts the start of a process from clock ticks to seconds since the epoch.
+    pub fn started_at(&self, ticks: u64) -> i64 {
+        self.boot() + (ticks / 100).cast_signed()
     }
 
     /// Hostname from `/etc/hostname`.
@@ -183,10 +193,11 @@ impl Host {
     /// Last lines of a journal, as `journalctl -o short-iso` or `short-iso-precise` prints them.
     pub fn journal(&self, unit: &str, lines: usize, precise: bool) -> Vec<String> {
         let last = self.journals.get(unit).into_iter().flat_map(|j| j.last(lines));
-        last.map(|(at, line)| self.journal_line(unit, *at, line, precise)).collect()
+        let format = if precise { "%Y-%m-%dT%H:%M:%S.%6f+0000" } else { "%Y-%m-%dT%H:%M:%S+0000" };
+        last.map(|(at, line)| self.journal_line(unit, *at, line, format)).collect()
     }
 
-    fn journal_line(&self, unit: &str, at: i64, line: &str, precise: bool) -> String {
+    pub fn journal_line(&self, unit: &str, at: i64, line: &str, time_format: &str) -> String {
         // If systemd cannot start a program, the forked child process reports the error.
         const CHILD: [&str; 5] = [
             "Failed to locate executable",
@@ -196,7 +207,7 @@ impl Host {
             "Failed to set up mount namespacing",
         ];
         let time = jiff::Timestamp::from_millisecond(at).unwrap_or_default();
-        let time = time.strftime(if precise { "%Y-%m-%dT%H:%M:%S.%6f+0000" } else { "%Y-%m-%dT%H:%M:%S+0000" });
+        let time = time.strftime(time_format);
         let pid = self.units.get(unit).map_or(0, |u| u.last_pid);
         // systemd's own messages about a unit are in the journal of the unit, too.
         let unit_prefix = format!("{unit}.service: ");

@@ -2,12 +2,13 @@
 //! Each open port is a real TLS server that uses the certificates in the files of its host, so TLS errors are real.
 //! Scenarios are in `assets/practice/*.yaml`; `tests/simulation.md` lists the differences from real hosts.
 
-pub mod attempts;
+mod access;
 pub mod balancers;
 pub mod build;
 mod certificates;
 pub mod checks;
 pub mod clock;
+pub mod consequences;
 mod entries;
 pub mod etcd;
 pub mod faults;
@@ -20,9 +21,9 @@ mod memo;
 pub mod ops;
 pub mod pki;
 mod remote;
-mod restored;
 mod roster;
 pub mod scenario;
+pub mod shell;
 mod template;
 pub mod tls;
 pub mod units;

@@ -26,7 +26,7 @@ const BUILT_IN: [(&str, &str); 15] = [
     ("full-etcd", include_str!("../../assets/practice/full-etcd.yaml")),
 ];
 
-const KUBECONFIG: &str = include_str!("../../assets/practice/layouts/kubeconfig");
+pub(super) const KUBECONFIG: &str = include_str!("../../assets/practice/layouts/kubeconfig");
 const LAYOUT: &str = include_str!("../../assets/practice/layout.yaml");
 
 /// Reasons why a scenario cannot be used. Each message ends with a fix.

@@ -50,6 +50,12 @@ impl Unit {
         self.args.split_whitespace().map(String::from).collect()
     }
 
+    /// Path of the program that it runs.
+    pub fn program(&self) -> &str {
+        let command = setting(self.loaded.as_deref().unwrap_or_default(), "ExecStart").unwrap_or_default();
+        command.split_whitespace().next().unwrap_or_default()
+    }
+
     pub fn is_active(&self) -> bool {
         self.state == State::Active
     }
@@ -75,24 +81,36 @@ pub fn setting<'a>(text: &'a str, key: &str) -> Option<&'a str> {
     value.map(str::trim).filter(|v| !v.is_empty())
 }
 
+const UNIT_DIRS: [&str; 4] =
+    ["/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
+
+/// The names of all services.
+pub fn installed(host: &Host) -> BTreeSet<String> {
+    let paths = UNIT_DIRS.iter().flat_map(|dir| host.files.children(Path::new(dir)));
+    paths.filter_map(|path| Some(path.file_name()?.to_str()?.strip_suffix(".service")?.to_owned())).collect()
+}
+
+/// The paths of a unit file and its drop-ins.
+pub fn sources(host: &Host, unit: &str) -> Vec<String> {
+    let mut paths = UNIT_DIRS.iter().map(|dir| format!("{dir}/{unit}.service"));
+    let Some(path) = paths.find(|path| host.files.read(path.as_ref()).is_ok()) else { return Vec::new() };
+    let dirs = BTreeSet::from([format!("{path}.d"), format!("/etc/systemd/system/{unit}.service.d")]);
+    let drop_ins = dirs.iter().rev().flat_map(|dir| host.files.children(Path::new(dir)));
+    let drop_ins = drop_ins.filter(|path| path.extension().is_some_and(|e| e == "conf"));
+    [path].into_iter().chain(drop_ins.map(|path| path.display().to_string())).collect()
+}
+
 /// Path and text of a unit file, with the text of its drop-ins.
 pub(super) fn file(host: &Host, unit: &str) -> Option<(String, String)> {
-    let dirs = ["/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
-    let (path, mut text) = dirs.iter().find_map(|dir| {
-        let path = format!("{dir}/{unit}.service");
-        Some((path.clone(), host.files.text(&path)?))
-    })?;
-    let beside = format!("{path}.d");
-    let etc = format!("/etc/systemd/system/{unit}.service.d");
-    let drop_ins = [beside, etc].into_iter().collect::<BTreeSet<_>>();
-    for drop_in in drop_ins.iter().rev().flat_map(|dir| host.files.children(Path::new(dir))) {
-        if drop_in.extension().is_some_and(|e| e == "conf")
-            && let Some(more) = host.files.text(&drop_in)
-        {
-            text = format!("{text}\n{more}");
-        }
-    }
-    Some((path, text))
+    let paths = sources(host, unit);
+    let texts: Vec<_> = paths.iter().filter_map(|path| host.files.text(path)).collect();
+    Some((paths.into_iter().next()?, texts.join("\n")))
+}
+
+/// A directory that the sandbox of a unit needs, and that does not exist.
+pub fn missing_in_sandbox<'a>(host: &Host, text: &'a str) -> Option<&'a str> {
+    let mut paths = setting(text, "ReadWritePaths")?.split_whitespace();
+    paths.find(|path| !path.starts_with('-') && host.files.followed(path.as_ref()).is_none())
 }
 
 fn wanted_link(unit: &str) -> String {
@@ -267,6 +285,13 @@ fn can_exec(host: &Host, unit: &str, text: &str) -> Result<String, Exit> {
         (217, "USER", "Failed to determine user credentials".to_owned(), "No such process")
     } else if setting(text, "WorkingDirectory").is_some_and(is_missing) {
         (200, "CHDIR", "Changing to the requested working directory failed".to_owned(), "No such file or directory")
+    } else if let Some(dir) = missing_in_sandbox(host, text) {
+        (
+            226,
+            "NAMESPACE",
+            format!("Failed to set up mount namespacing: /run/systemd/unit-root{dir}"),
+            "No such file or directory",
+        )
     } else if !host.files.is_program(Path::new(program)) {
         (203, "EXEC", format!("Failed to locate executable {program}"), "No such file or directory")
     } else {

@@ -63,6 +63,16 @@ impl World {
         kube::settle(self);
     }
 
+    /// Advances simulated time at once, without waiting.
+    pub fn pass(&mut self, time: Duration) {
+        const STEP: Duration = Duration::from_millis(500);
+        let end = self.clock.now() + time;
+        while self.clock.now() < end {
+            self.clock = Clock::from(self.clock.now() + STEP, self.clock.speed());
+            self.settle();
+        }
+    }
+
     /// Returns a copy of the state and its time, from which [`super::Practice::of`] can start another cluster.
     pub fn kept(&mut self) -> (Self, Duration) {
         self.settle();

@@ -1,17 +1,21 @@
 //! Drills: a practice cluster with a fault that the trainee finds, names and fixes.
 //!
 //! Each drill is a file in `assets/practice/drills/`, with texts in both languages. The fault is really applied to the
-//! simulated hosts, so the symptoms are those of real hosts.
+//! simulated hosts, so the symptoms are those of real hosts. A script in a drill has lines of the form `HOST$ COMMAND`,
+//! which run in the same shell as the commands of the trainee.
 
 use std::time::Duration;
 
 use serde::Deserialize;
 
+use super::variant::{self, Layout, Variant};
 use crate::{
-    inspect::{Observed, Severity},
+    cluster::HostName,
+    inspect::{Finding, Observed, Severity},
     lang::Words,
+    pki::sha256_hex,
     practice::{
-        Fault, Options, Practice, Scenario, ScenarioError, attempts::Attempt, build, checks::Check, scenario::read_yaml,
+        Fault, Options, Practice, Scenario, ScenarioError, build, checks::Check, scenario::read_yaml, shell::Shell,
     },
 };
 
@@ -22,11 +26,13 @@ macro_rules! drills {
 }
 
 drills! {
-    "host-down" "member-down" "clocks-apart" "old-data" "disk-full"
+    "host-down" "member-down" "clocks-apart" "old-data" "disk-full" "kubelet-disabled"
     "read-only" "san-missing" "expired" "foreign-ca" "no-space" "alarm-returns" "typo-2378" "key-owner" "stranger"
     "stray-manifest" "nodename-newline" "proxy-not-restarted"
+    "deleted-cert"
     "second-member" "unit-fails" "stuck-learner" "stale-etcd-servers" "service-account-keys" "lost-key" "fresh-ca"
     "monday-morning" "lost-master" "burned-rack"
+    "damaged-member" "started-empty"
 }
 
 /// Simulated time between the fault and the start of the drill, so that the symptoms are visible.
@@ -38,6 +44,13 @@ pub struct Drill {
     /// Name of its file.
     #[serde(skip)]
     pub name: String,
+    /// The seed that has chosen it. If this is set, nothing shows its name before it has ended.
+    #[serde(skip)]
+    pub seed: Option<u64>,
+    #[serde(skip)]
+    pub layout: Layout,
+    /// `None` if its scenario already uses kubeadm, or if the fault does not exist there.
+    pub kubeadm: Option<Variant>,
     /// Difficulty: 1, 2 or 3.
     pub level: u8,
     pub scenario: String,
@@ -50,9 +63,12 @@ pub struct Drill {
     /// Faults of the hosts.
     #[serde(default)]
     pub faults: Vec<Fault>,
-    /// Actions that caused the fault, in order.
+    /// A script that causes the fault.
     #[serde(default)]
-    pub attempts: Vec<Attempt>,
+    pub setup: String,
+    /// Hosts that cannot be switched on again.
+    #[serde(default)]
+    pub destroyed: Vec<String>,
     /// Main symptom.
     pub sign: Sign,
     /// Other symptoms.
@@ -62,13 +78,9 @@ pub struct Drill {
     #[serde(default)]
     pub cured: Vec<Check>,
     /// Possible causes. The first one is right.
-    pub causes: Vec<Words>,
+    pub causes: Vec<Cause>,
     /// Fixes to choose from.
     pub repairs: Vec<Repair>,
-    /// Files that help to find the fault, as `HOST:PATH`.
-    #[serde(default)]
-    pub files: Vec<String>,
-    pub commands: Commands,
     /// From general to specific.
     pub hints: Vec<Words>,
     pub debrief: Debrief,
@@ -121,19 +133,17 @@ pub enum Sign {
 #[serde(deny_unknown_fields)]
 pub struct Repair {
     pub text: Words,
-    /// Whether it fixes the fault.
-    #[serde(default)]
-    pub right: bool,
-    pub attempts: Vec<Attempt>,
+    /// Why it is a mistake. The right fix has no such text.
+    pub mistake: Option<Words>,
+    pub script: String,
 }
 
-/// What to type on real hosts, in the order of the causes and of the fixes.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Commands {
-    /// They show whether it is the cause.
-    pub causes: Vec<String>,
-    pub repairs: Vec<String>,
+pub struct Cause {
+    pub text: Words,
+    /// Its output shows whether this is the cause.
+    pub script: String,
 }
 
 /// Explanation at the end of a drill.
@@ -152,87 +162,95 @@ impl Drill {
 
     /// Finds a drill by its name. `None` if there is none.
     pub fn find(name: &str) -> Result<Option<Self>, ScenarioError> {
-        let Some((_, text)) = BUILT_IN.iter().find(|(known, _)| *known == name) else { return Ok(None) };
-        Ok(Some(Self { name: name.to_owned(), ..read_yaml(name, text)? }))
+        Self::find_on(name, None)
+    }
+
+    /// Like [`Self::find`]. It is also `None` if the drill does not exist on this layout.
+    pub fn find_on(name: &str, layout: Option<Layout>) -> Result<Option<Self>, ScenarioError> {
+        BUILT_IN.iter().find(|(known, _)| *known == name).map_or(Ok(None), |(_, text)| Self::parse(name, text, layout))
+    }
+
+    /// Reads the file of a drill, on its own layout unless another one is wanted.
+    pub fn parse(name: &str, text: &str, wanted: Option<Layout>) -> Result<Option<Self>, ScenarioError> {
+        let drill: Self = read_yaml(name, text)?;
+        let own = if Scenario::find(&drill.scenario)?.layout.is_some() { Layout::Kubeadm } else { Layout::HandBuilt };
+        let layout = wanted.unwrap_or(own);
+        let drill = match &drill.kubeadm {
+            _ if layout == own => drill,
+            Some(variant) => variant::apply(name, text, variant)?,
+            None => return Ok(None),
+        };
+        Ok(Some(Self { name: name.to_owned(), layout, ..drill }))
+    }
+
+    /// The names in the order in which a seed prefers them. A new drill changes the choice of only a few seeds.
+    pub fn shuffled(seed: u64) -> Vec<&'static str> {
+        let mut names: Vec<_> = Self::names().collect();
+        names.sort_by_cached_key(|name| sha256_hex(format!("{seed} {name}").as_bytes()));
+        names
+    }
+
+    /// The drill that a seed chooses.
+    pub fn random(seed: u64, layout: Option<Layout>) -> Result<Option<Self>, ScenarioError> {
+        let found = Self::shuffled(seed).into_iter().find_map(|name| Self::find_on(name, layout).transpose());
+        Ok(found.transpose()?.map(|drill| Self { seed: Some(seed), ..drill }))
     }
 
     /// Builds the cluster and applies the fault.
     pub fn build(&self, options: Options) -> Result<Practice, ScenarioError> {
         let mut scenario = Scenario::find(&self.scenario)?;
+        if self.layout == Layout::Kubeadm && self.kubeadm.is_some() {
+            variant::convert(&mut scenario)?;
+        }
+        if self.seed.is_some() {
+            // A name such as `practice-all-expired` would reveal the fault.
+            scenario.name = "drill".into();
+            scenario.cluster.insert("cluster".into(), "practice-drill".into());
+        }
         scenario.faults.extend(self.faults.iter().cloned());
         let practice = build(&scenario, options)?;
-        let malformed = |why: String| ScenarioError::Malformed { name: self.name.clone(), why };
-        self.attempts.iter().try_for_each(|attempt| practice.attempt(attempt)).map_err(malformed)?;
-        if !self.attempts.is_empty() {
+        practice.with(|world| world.hosts.values_mut().for_each(|host| host.is_destroyed = self.destroys(&host.name)));
+        if let Some(failed) = Shell::run_script(&practice, &self.setup).iter().find(|exchange| exchange.status != 0) {
+            let why = format!("{}{}: {}", failed.prompt, failed.command, failed.output.trim());
+            return Err(ScenarioError::Malformed { name: self.name.clone(), why });
+        }
+        if !self.setup.is_empty() {
             practice.pass(AGO);
         }
         Ok(practice)
     }
 
-    /// Runs the actions of a fix, up to the first that fails.
-    ///
-    /// # Errors
-    /// The message of etcd, systemd or the file system.
-    pub fn repair(&self, at: usize, practice: &Practice) -> Result<(), String> {
-        let attempts = self.repairs.get(at).map(|r| r.attempts.as_slice()).unwrap_or_default();
-        attempts.iter().try_for_each(|attempt| practice.attempt(attempt))
+    fn destroys(&self, host: &HostName) -> bool {
+        self.destroyed.iter().any(|name| name == host.as_str())
     }
 
-    /// Whether the fault is fixed, no matter how.
+    pub fn solution(&self) -> Option<&Repair> {
+        self.repairs.iter().find(|repair| repair.mistake.is_none())
+    }
+
+    /// The hints in their order. The last one has the commands that show the cause.
+    pub fn staged_hints(&self) -> Vec<String> {
+        let commands =
+            self.causes.first().map(|cause| tr!("Read the output of:\n{commands}", commands = cause.script.trim()));
+        self.hints.iter().map(|hint| hint.get().to_owned()).chain(commands).collect()
+    }
+
+    /// Whether the fault shows only while masters are being added.
+    pub fn needs_a_run(&self) -> bool {
+        matches!(self.sign, Sign::Step { .. } | Sign::Waits { .. })
+    }
+
+    /// The part of [`Self::cleared`] that needs no preflight check.
+    pub fn seems_cleared(&self, practice: &Practice) -> bool {
+        practice.holds(&[Check::Works]) && practice.holds(&self.cured)
+    }
+
+    /// Whether the cluster works again, by any route.
     pub fn cleared(&self, observed: &Observed, practice: &Practice) -> bool {
+        let blocks = |finding: &Finding| {
+            finding.severity == Severity::Block && !finding.host.as_ref().is_some_and(|host| self.destroys(host))
+        };
         // While masters are being added, the preflight check can have other blockers.
-        let on_the_way = matches!(self.sign, Sign::Step { .. } | Sign::Waits { .. });
-        let blocked = observed.findings.iter().any(|f| f.severity == Severity::Block);
-        (on_the_way || !blocked) && practice.holds(&self.cured)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-
-    fn chinese(text: &str) -> bool {
-        text.chars().any(|c| ('\u{4e00}'..='\u{9fff}').contains(&c))
-    }
-
-    #[test]
-    fn every_drill_is_whole_and_in_both_languages() {
-        assert!(Drill::names().count() >= 12);
-        let mut level = 0;
-        for name in Drill::names() {
-            let drill = Drill::find(name).unwrap_or_else(|e| panic!("{e}")).unwrap();
-            assert!((1..=3).contains(&drill.level) && drill.level >= level, "{name}: the easy ones come first");
-            level = drill.level;
-            let scenario = Scenario::find(&drill.scenario).unwrap();
-            let is_broken = scenario.certificates_last.is_some() || !scenario.faults.is_empty();
-            assert!(is_broken || !drill.faults.is_empty() || !drill.attempts.is_empty(), "{name}");
-            let seen_by_the_check = matches!(drill.sign, Sign::Finding { .. });
-            assert!(seen_by_the_check || !drill.cured.is_empty(), "{name}: nothing would show that it is cured");
-            assert!((3..=5).contains(&drill.causes.len()), "{name}");
-            assert!((2..=5).contains(&drill.repairs.len()) && drill.files.len() <= 5, "{name}");
-            assert_eq!(drill.repairs.iter().filter(|r| r.right).count(), 1, "{name}");
-            let Commands { causes, repairs } = &drill.commands;
-            assert_eq!((causes.len(), repairs.len()), (drill.causes.len(), drill.repairs.len()), "{name}");
-            assert!(causes.iter().chain(repairs).all(|commands| commands.contains("$ ")), "{name}");
-            assert!((2..=4).contains(&drill.hints.len()), "{name}");
-            let mut words =
-                vec![&drill.title, &drill.story, &drill.teaches, &drill.debrief.happened, &drill.debrief.prevents];
-            words.extend(drill.causes.iter().chain(&drill.hints).chain(drill.repairs.iter().map(|r| &r.text)));
-            for text in words {
-                assert!(!text.en.trim().is_empty() && !chinese(&text.en), "{name}: {}", text.en);
-                assert!(chinese(&text.zh), "{name}: {}", text.zh);
-                // Names, paths and numbers are the same in both languages.
-                let facts = |t: &str| -> BTreeSet<String> {
-                    t.split(|c: char| !(c.is_ascii_alphanumeric() || "./:-_".contains(c)))
-                        .map(|w| w.trim_matches(['.', ':', '-', '/']).to_owned())
-                        .filter(|w| w.contains("master0") || w.contains("10.10.33") || w.starts_with("etc/"))
-                        .collect()
-                };
-                assert_eq!(facts(&text.en), facts(&text.zh), "{name}: {} / {}", text.en, text.zh);
-            }
-        }
-        assert!(Drill::find("nothing").unwrap().is_none());
+        (self.needs_a_run() || !observed.findings.iter().any(blocks)) && self.seems_cleared(practice)
     }
 }

@@ -5,3 +5,4 @@
 
 pub mod drill;
 pub mod quiz;
+pub mod variant;

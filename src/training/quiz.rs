@@ -15,6 +15,7 @@ use crate::{
         texts,
     },
     lang::{self, Lang},
+    pki::sha256_hex,
     remote::{clean, etcd::Membership},
 };
 
@@ -150,17 +151,10 @@ fn pose(id: &str, question: &Question, facts: &Facts<'_>, round: u64) -> Option<
     if choices.len() < 2 {
         return None;
     }
-    let parsed = |choice: &String| choice.parse::<i64>().ok();
-    if choices.iter().all(|c| parsed(c).is_some()) {
-        choices.sort_by_key(parsed);
-    } else {
-        // The same question at the same step always has the same order, so that people can talk about it.
-        let seed = format!("{id}{}{}{round}", facts.step, facts.at)
-            .bytes()
-            .fold(7_usize, |h, b| h * 31 % 9973 + usize::from(b));
-        let by = seed % choices.len();
-        choices.rotate_left(by);
-    }
+    // The order looks random, even for numbers. It is the same for everyone at this step, so that people can talk about it.
+    choices.sort_by_cached_key(|choice| {
+        sha256_hex(format!("{id} {} {} {round} {choice}", facts.step, facts.at).as_bytes())
+    });
     let place = choices.iter().position(|c| *c == right)?;
     let mut values = facts.values();
     // First, because the answer can have placeholders too.

@@ -70,9 +70,9 @@ pub fn top(model: &Model, width: u16) -> Lines {
 fn describe(model: &Model, width: usize) -> (String, Line<'static>) {
     let run = &model.run;
     if let Some(drill) = model.training.drill.as_ref()
-        && model.page == Page::Task
+        && matches!(model.page, Page::Task | Page::Shell)
     {
-        return (drill.drill.title.get().into(), tr!("{points} of 100 points", points = drill.points()).into());
+        return (drill.title(), tr!("{points} of 100 points", points = drill.points()).into());
     }
     let place = match model.stage {
         Stage::Start | Stage::Connecting | Stage::Cluster => return (layout(model), Line::default()),
@@ -222,6 +222,9 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
 }
 
 fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
+    if let Some(prompt) = model.prompt() {
+        return super::drill::shell_page::keys(prompt);
+    }
     let cancel = ("Esc", trs!("cancel"));
     let leave = if model.stage == Stage::Run { trs!("stop") } else { trs!("quit") };
     let search = ("/", trs!("search"));

@@ -79,6 +79,8 @@ pub fn arrange(model: &Model, mut body: Rect) -> Areas {
         }
     } else if body.width >= WIDE && model.page != Page::Logs {
         add_panels_around(model, has_steps, &mut areas);
+    } else if model.prompt().is_some_and(|prompt| prompt.editor.is_none()) {
+        add_panels_above(model, &mut areas);
     } else if model.busy() && is_overview(model) {
         add_panels_below(model, &mut areas);
     }
@@ -108,6 +110,14 @@ fn has_little_text(model: &Model) -> bool {
 /// Fixed for the whole run, so that nothing jumps when a master joins.
 fn etcd_height(model: &Model) -> u16 {
     cells(model.cluster.masters.all().count().max(model.cluster.etcd_hosts.all().count()).clamp(3, 7)) + BORDERS
+}
+
+fn add_panels_above(model: &Model, areas: &mut Areas) {
+    let rows = (cells(model.members().count().max(3)) + BORDERS).min(areas.page.height / 3);
+    let [live, page] = areas.page.layout(&Layout::vertical([Length(rows), Fill(1)]));
+    let [etcd, nodes] = live.layout(&Layout::horizontal([Fill(1), Fill(1)]));
+    areas.page = page;
+    areas.panels = vec![(Page::Etcd, etcd), (Page::Nodes, nodes)];
 }
 
 fn add_panels_below(model: &Model, areas: &mut Areas) {

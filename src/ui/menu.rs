@@ -38,7 +38,6 @@ pub enum List {
         offer: usize,
         host: Option<usize>,
     },
-    Files,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -117,7 +116,7 @@ pub fn items(model: &Model) -> Vec<Item> {
 fn of_page(model: &Model) -> Vec<Item> {
     let mut items = match (model.page, model.stage) {
         _ if !model.asks.is_empty() || model.fatal.is_some() || model.focus.open.is_some() => Vec::new(),
-        (Page::Task, _) => training::drill_items(model),
+        (Page::Task, _) => super::drill::task::items(model),
         (Page::Main, Stage::Start) => pages::start::items(model),
         (Page::Main, Stage::Cluster) if !model.details => offers::items(model),
         (Page::Main, Stage::Run) => training::quiz_items(model),

@@ -12,6 +12,7 @@ use crate::{
     cluster::{Cluster, HostName},
     engine::{Event, Pace, StepId, confirm::Choice, plan::FileDiff, questions::Foreseen},
     inspect::{Finding, HostObserved, NodesLook, Observed, Severity},
+    practice::shell::{Completion, Document, Exchange},
     procedures::{Goal, history::Summary, offer::Intent},
     remote::{UnknownKey, etcd::Membership, script::lock::Lock},
     watch::{LogMsg, PortSeen, Source},
@@ -213,21 +214,34 @@ pub enum Effect {
     Drill(DrillWish),
 }
 
-/// Request of the trainee in a drill. The numbers are indexes into its lists.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// A request of the trainee in a drill.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DrillWish {
-    Repair(usize),
-    /// Opens a file in the trainee's editor.
-    Edit(usize),
+    /// Runs a typed line.
+    Run(String),
+    /// Completes the last word of this text.
+    Complete(String),
+    Save(Document),
+    /// Runs the script of an answer.
+    Script(String),
+    /// Notes a hint in the transcript.
+    Hinted(String),
 }
 
-/// A fix has run, or a file was saved.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DrillMsg {
-    pub repair: Option<usize>,
-    /// Error message of the host.
-    pub refused: Option<String>,
-    pub cured: bool,
+pub enum DrillMsg {
+    /// The result of a typed line or a saved file, the next prompt, and a file to edit.
+    Typed {
+        exchange: Exchange,
+        prompt: String,
+        document: Option<Document>,
+    },
+    Scripted(Vec<Exchange>),
+    Completed(Completion),
+    /// What `banister repair` would have done at the start.
+    Advice(String),
+    /// The cluster works again.
+    Cured,
 }
 
 /// Typed secret: no `Display`, a redacted `Debug`, and wiped when dropped.

@@ -16,6 +16,7 @@ mod certificates;
 pub mod comparison;
 mod details;
 mod draw;
+mod drill;
 mod frame;
 mod frame_rate;
 mod hosts;
@@ -39,6 +40,7 @@ mod update;
 mod usage;
 mod view;
 
+pub use drill::task::Level;
 pub use frame_rate::FrameRate;
 pub use message::{
     Ask, ConnectState, DrillMsg, DrillWish, Effect, Known, Lesson, Msg, Now, Outline, Place, Secret, Start,

@@ -14,7 +14,7 @@ use banister::{
     backups::{self, Backup, Blob, Draft, Kind, Listed, Manifest, Problem, PublicKey},
     engine::{Outcome, confirm::Choice},
     inspect::{Code, Severity, backup::Limits, json::as_json, prometheus::Metrics},
-    practice::{Fault, attempts::Attempt},
+    practice::Fault,
     procedures::{BackUp, Goal, Masters, RoutineLogs},
 };
 
@@ -36,7 +36,7 @@ pub async fn save(cluster: &TestCluster, backup: BackUp) -> Listed {
 }
 
 fn strike(cluster: &TestCluster, of: Fault) {
-    cluster.practice.attempt(&Attempt::Strike { of }).unwrap();
+    cluster.practice.strike(&of);
 }
 
 /// Writes a private key, and returns its public key.

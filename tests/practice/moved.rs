@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use banister::{
     cluster::{Cluster, HostName, Node, SshSettings},
     inspect::{Checked, Code, Finding, Severity, check, discover, provisional},
-    practice::{Fault, attempts::Attempt},
+    practice::Fault,
 };
 
 use super::matrix::in_still_time;
@@ -14,7 +14,7 @@ use crate::support::harness::TestCluster;
 /// Gives master02 a new address, on which its etcd cannot listen. Returns its entry with that address.
 async fn move_master(desk: &TestCluster) -> Node {
     let address: IpAddr = "10.10.33.138".parse().unwrap();
-    desk.practice.attempt(&Attempt::Strike { of: Fault::MemberDown { host: "master02".into() } }).unwrap();
+    desk.practice.strike(&Fault::MemberDown { host: "master02".into() });
     desk.host("master02", |host| host.address = address);
     desk.rest().await;
     Node { address, ..desk.cluster().masters.keep[1].clone() }

@@ -6,7 +6,7 @@ use banister::{
     backups::{Backup, Blob, Draft, Kind, Manifest},
     engine::{Outcome, confirm::Choice},
     pki::{CertInfo, PrivateKey, Reissue, San, reissue},
-    practice::{Fault, attempts::Attempt},
+    practice::Fault,
     procedures::{BackUp, Goal, Procedure, Rebuild, Restore, Undo},
     remote::SecretBytes,
 };
@@ -23,7 +23,7 @@ async fn lose_all_masters(scenario: &str) -> (TestCluster, Rebuild) {
     let backup = save(&cluster, BackUp::default()).await.path;
     assert_eq!(instead(&cluster).await, None);
     for host in ["master01", "master02", "master03"] {
-        cluster.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: host.into() } }).unwrap();
+        cluster.practice.strike(&Fault::HostDown { host: host.into() });
     }
     cluster.rest().await;
     (cluster, Rebuild { backup, identity: None })
@@ -118,7 +118,7 @@ async fn a_rebuild_maps_owners_by_name_and_reports_what_the_host_does_not_know()
     cluster.rest().await;
     let rebuild = Rebuild { backup: save(&cluster, BackUp::default()).await.path, identity: None };
     for host in ["master01", "master02", "master03"] {
-        cluster.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: host.into() } }).unwrap();
+        cluster.practice.strike(&Fault::HostDown { host: host.into() });
     }
     cluster.rest().await;
     let findings = cluster.examine(&rebuild.clone().into()).await.0.observed.findings.clone();

@@ -7,7 +7,7 @@ use banister::{
     engine::{Event, Phase, event::Outcome, run_log::Record},
     inspect::{Code, Severity, inspect_hosts},
     pki::CertInfo,
-    practice::{Fault, attempts::Attempt},
+    practice::Fault,
     procedures::{Procedure as _, Renew},
 };
 
@@ -214,7 +214,7 @@ fn a_run_that_leaves_something_out_repairs_the_rest_and_does_not_report_success(
     in_still_time(async {
         let desk = TestCluster::new("all-expired");
         remove_on_masters(&desk, "/etc/kubernetes/pki/front-proxy-ca.key");
-        desk.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: "node02".into() } }).unwrap();
+        desk.practice.strike(&Fault::HostDown { host: "node02".into() });
         let foreign = include_str!("../fixtures/pki/expired.crt");
         desk.practice.write_text("master02:/etc/kubernetes/pki/apiserver-kubelet-client.crt", foreign).unwrap();
         let ran = desk.renew(Some(30)).await;

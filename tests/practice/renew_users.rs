@@ -6,7 +6,7 @@ use banister::{
     cluster::HostName,
     engine::{Event, event::Outcome},
     inspect::{Code, Finding},
-    practice::{Fault, attempts::Attempt, files::Kind, units},
+    practice::{Fault, files::Kind, units},
 };
 use serde_json::json;
 
@@ -175,7 +175,7 @@ async fn only_the_latest_request_of_a_kubelet_counts_as_pending() {
 #[tokio::test(start_paused = true)]
 async fn with_a_dead_master_the_living_ones_are_renewed_first() {
     let desk = TestCluster::new("all-expired");
-    desk.practice.attempt(&Attempt::Strike { of: Fault::HostDown { host: "master01".into() } }).unwrap();
+    desk.practice.strike(&Fault::HostDown { host: "master01".into() });
     // This worker knows the API only there.
     put(&desk, "node02", "/etc/hosts", "10.10.33.37 api.example.com\n");
     let expired = found(&desk, Code::CertExpired).await;

@@ -1,6 +1,9 @@
 level: 1
 scenario: etcd-3.4
-title: { en: "A new certificate is rejected", zh: "新证书被拒绝" }
+kubeadm: {}
+title:
+  en: "A new certificate is rejected"
+  zh: "新证书被拒绝"
 story:
   en: >-
     Last week, a colleague tried to add these masters by hand and gave up. One of them rejected every new certificate,
@@ -12,30 +15,46 @@ teaches:
 faults: [{ fault: clock-off, host: master05, seconds: -95 }]
 sign: { shows: finding, host: master05, says: clock }
 causes:
-  - { en: "The clock of master05 is slow", zh: "master05 的时钟慢了" }
-  - { en: "Another CA signed the new certificates", zh: "新证书由另一个 CA 签发" }
-  - { en: "The certificates lack the address of master05", zh: "证书缺少 master05 的地址" }
-  - { en: "The key files on master05 belong to root", zh: "master05 上的私钥文件属于 root" }
+  - text:
+      en: "The clock of master05 is slow"
+      zh: "master05 的时钟慢了"
+    script: |
+      master05$ timedatectl
+  - text:
+      en: "Another CA signed the new certificates"
+      zh: "新证书由另一个 CA 签发"
+    script: |
+      master05$ openssl verify -CAfile /etc/etcd/ssl/ca.crt /etc/etcd/ssl/peer.crt
+  - text:
+      en: "The certificates lack the address of master05"
+      zh: "证书缺少 master05 的地址"
+    script: |
+      master05$ openssl x509 -noout -ext subjectAltName -in /etc/etcd/ssl/peer.crt
+  - text:
+      en: "The key files on master05 belong to root"
+      zh: "master05 上的私钥文件属于 root"
+    script: |
+      master05$ ls -l /etc/etcd/ssl
 repairs:
-  - text: { en: "Restart etcd on master02", zh: "重启 master02 上的 etcd" }
-    attempts: [{ do: etcd, host: master02, verb: restart }]
-  - text: { en: "Correct the clock of master05 and start its time service", zh: "校准 master05 的时钟，并启动时间同步服务" }
-    right: true
-    attempts: [{ do: fix, of: { fault: clock-off, host: master05, seconds: -95 } }]
-commands:
-  causes:
-    - "master05$ timedatectl"
-    - "master05$ openssl verify -CAfile /etc/etcd/ssl/ca.crt /etc/etcd/ssl/peer.crt"
-    - "master05$ openssl x509 -noout -ext subjectAltName -in /etc/etcd/ssl/peer.crt"
-    - "master05$ ls -l /etc/etcd/ssl"
-  repairs:
-    - "master02$ systemctl restart etcd"
-    - |-
-      master05$ systemctl enable --now chronyd
+  - text:
+      en: "Restart etcd on master02"
+      zh: "重启 master02 上的 etcd"
+    mistake:
+      en: "etcd is not the cause. The restart only takes a healthy voter out of the cluster for a moment."
+      zh: "原因不在 etcd。重启只会让一个正常的 voter 暂时离开集群。"
+    script: |
+      master02$ systemctl restart etcd
+  - text:
+      en: "Correct the clock of master05 and start its time service"
+      zh: "校准 master05 的时钟，并启动时间同步服务"
+    script: |
+      master05$ timedatectl set-ntp true
       master05$ chronyc makestep
 hints:
-  - { en: "On the preflight page, compare all columns of the host table.", zh: "在预检页面上，比较主机表的每一列。" }
-  - { en: "A new certificate is valid from the time of its issue. Which clock does a host use to check this?", zh: "新证书从签发时起有效。主机用哪个时钟来判断？" }
+  - en: "Compare all hosts on the Masters page, or run `date` on each one."
+    zh: "在 master 页对比所有主机，或在每台主机上运行 `date`。"
+  - en: "A new certificate is valid from the time of its issue. Which clock does a host use to check this?"
+    zh: "新证书从签发时起有效。主机用哪个时钟来判断？"
 debrief:
   happened:
     en: "The clock of master05 was 95 s slow, so new certificates were not valid yet for this host."

@@ -1,6 +1,9 @@
 level: 1
 scenario: etcd-3.4
-title: { en: "A reused host is blocked", zh: "复用的主机被阻断" }
+kubeadm: {}
+title:
+  en: "A reused host is blocked"
+  zh: "复用的主机被阻断"
 story:
   en: >-
     master04 belonged to a test cluster until last Friday and was then "cleaned". It seems ready, but the preflight
@@ -10,30 +13,47 @@ teaches:
   en: "A new member needs an empty data directory."
   zh: "新成员需要空的数据目录。"
 faults: [{ fault: old-data, host: master04 }]
-sign: { shows: finding, host: master04, says: "" }
+sign: { shows: finding, host: master04, says: '' }
 causes:
-  - { en: "master04 has etcd data of another cluster", zh: "master04 上有另一个集群的 etcd 数据" }
-  - { en: "master04 is already a member", zh: "master04 已经是成员" }
-  - { en: "An etcd of the test cluster still runs on master04", zh: "测试集群的 etcd 仍在 master04 上运行" }
-  - { en: "The disk of master04 is read-only", zh: "master04 的磁盘是只读的" }
+  - text:
+      en: "master04 has etcd data of another cluster"
+      zh: "master04 上有另一个集群的 etcd 数据"
+    script: |
+      master04$ ls -l /var/lib/etcd/member
+  - text:
+      en: "master04 is already a member"
+      zh: "master04 已经是成员"
+    script: |
+      master01$ etcdctl member list -w table
+  - text:
+      en: "An etcd of the test cluster still runs on master04"
+      zh: "测试集群的 etcd 仍在 master04 上运行"
+    script: |
+      master04$ ps -ef | grep etcd
+  - text:
+      en: "The disk of master04 is read-only"
+      zh: "master04 的磁盘是只读的"
+    script: |
+      master04$ mount; dmesg | tail
 repairs:
-  - text: { en: "Check the old data directory on master04, then remove it", zh: "检查 master04 上的旧数据目录，然后删除" }
-    right: true
-    attempts: [{ do: fix, of: { fault: old-data, host: master04 } }]
-  - text: { en: "Restart etcd on master01", zh: "重启 master01 上的 etcd" }
-    attempts: [{ do: etcd, host: master01, verb: restart }]
-commands:
-  causes:
-    - "master04$ ls -l /var/lib/etcd/member"
-    - "master01$ etcdctl member list -w table"
-    - "master04$ pgrep -a etcd"
-    - "master04$ findmnt -O ro; dmesg | tail"
-  repairs:
-    - "master04$ mv /var/lib/etcd/member /root/etcd-member.old"
-    - "master01$ systemctl restart etcd"
+  - text:
+      en: "Check the old data directory on master04, then remove it"
+      zh: "检查 master04 上的旧数据目录，然后删除"
+    script: |
+      master04$ mv /var/lib/etcd/member /root/etcd-member.old
+  - text:
+      en: "Restart etcd on master01"
+      zh: "重启 master01 上的 etcd"
+    mistake:
+      en: "etcd is not the cause. The restart only takes a healthy voter out of the cluster for a moment."
+      zh: "原因不在 etcd。重启只会让一个正常的 voter 暂时离开集群。"
+    script: |
+      master01$ systemctl restart etcd
 hints:
-  - { en: "In the master comparison (page Masters), find the row that must be empty on a new master.", zh: "在 master 对比（“master”页）中，找出新 master 必须为空的一行。" }
-  - { en: "What does etcd do if its WAL belongs to another cluster?", zh: "如果 WAL 属于另一个集群，etcd 会怎么做？" }
+  - en: "In the master comparison (page Masters), find the row that must be empty on a new master."
+    zh: "在 master 对比（“master”页）中，找出新 master 必须为空的一行。"
+  - en: "What does etcd do if its WAL belongs to another cluster?"
+    zh: "如果 WAL 属于另一个集群，etcd 会怎么做？"
 debrief:
   happened:
     en: >-

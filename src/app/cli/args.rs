@@ -246,6 +246,15 @@ pub struct PracticeArgs {
     /// List the scenarios and drills
     #[arg(long)]
     pub list: bool,
+    /// Start a drill without naming its fault; with --list, show a seed for each drill
+    #[arg(long, conflicts_with_all = ["scenario", "undo", NO_SCREEN])]
+    pub random: bool,
+    /// Whether a drill offers multiple choice besides the shell [default: choices; with --random: shell]
+    #[arg(long)]
+    pub level: Option<crate::ui::Level>,
+    /// Cluster on which a drill runs [default: from the drill]
+    #[arg(long)]
+    pub layout: Option<crate::training::variant::Layout>,
     /// Ask a question about each step before it runs, and explain the answer
     #[arg(long, conflicts_with = NO_SCREEN)]
     pub quiz: bool,
@@ -260,9 +269,9 @@ pub struct PracticeArgs {
     /// Number of workers [default: from the scenario]
     #[arg(long, value_name = "N")]
     pub workers: Option<usize>,
-    /// Random seed for the simulation
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    pub seed: u64,
+    /// Seed for the simulation and for --random: the same seed gives the same drill
+    #[arg(long, value_name = "N")]
+    pub seed: Option<u64>,
 }
 
 impl PracticeArgs {

@@ -26,7 +26,7 @@ use crate::{
     procedures::{Defrag, Goal, Masters, Renew, Restore, Task, Undo},
     remote::NoOperator,
     training::drill::Drill,
-    ui::Theme,
+    ui::{Level, Theme},
 };
 
 /// Speed of the simulated clock with `--fast`.
@@ -38,12 +38,12 @@ const OUT_OF_SIGHT: u32 = 1000;
 /// Builds the scenario and runs the steps. Returns the exit code.
 pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
     if args.list {
-        list(console);
+        list(args, console);
         return Ok(0);
     }
     let speed = if args.fast { FAST } else { 1 };
-    let options = Options { speed, workers: args.workers, seed: args.seed };
-    let (drill, practice) = build(&args.scenario, options).map_err(|e| console.bad_input(explain(&e)))?;
+    let options = Options { speed, workers: args.workers, seed: seed_of(args) };
+    let (drill, practice) = choose(args, options).map_err(|why| console.bad_input(why))?;
     if args.run.no_tui.is_on() {
         let (name, about) = match &drill {
             Some(drill) => (&drill.name, drill.story.get().trim().trim_end_matches(['.', '。']).to_owned()),
@@ -63,8 +63,10 @@ pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
         task = Task::whole(Undo);
     }
     let Some(flags) = args.run.no_tui.flags(args.run.on_failure, false) else {
+        let level = args.level.unwrap_or(if args.random { Level::Shell } else { Level::Choices });
         let visit = Visit::of(hosts, (args.undo || args.run.stop_after.is_some()).then_some(task));
-        let visit = Visit { walk: args.quiz.then(|| args.scenario.clone()), drill: drill.map(Arc::new), ..visit };
+        let visit =
+            Visit { walk: args.quiz.then(|| args.scenario.clone()), drill: drill.map(Arc::new), level, ..visit };
         return tui::show(visit, args.run.extras(theme)).await;
     };
     let adds = task.goal == Masters.into();
@@ -125,6 +127,28 @@ fn tell_report(cluster: &Cluster, scenario: &str, added: bool, console: &Console
     }
 }
 
+/// A seed that the clock chooses is short, so that a trainee can pass it on.
+fn seed_of(args: &PracticeArgs) -> u64 {
+    args.seed.unwrap_or_else(|| {
+        if args.random { jiff::Timestamp::now().as_microsecond().unsigned_abs() % 10_000 } else { 0 }
+    })
+}
+
+/// Builds the cluster that the command line asks for.
+fn choose(args: &PracticeArgs, options: Options) -> Result<(Option<Drill>, Practice), String> {
+    let name = &args.scenario;
+    let found = match (args.layout, args.level) {
+        _ if args.random => Drill::random(options.seed, args.layout),
+        (None, None) => return build(name, options).map_err(|e| explain(&e)),
+        _ => Drill::find_on(name, args.layout),
+    };
+    let drill = found.map_err(|e| explain(&e))?.ok_or_else(|| {
+        tr!("{name} is not a drill for this layout; add --list to the same command to see the drills", name)
+    })?;
+    let practice = drill.build(options).map_err(|e| explain(&e))?;
+    Ok((Some(drill), practice))
+}
+
 /// Builds the cluster of a scenario or a drill.
 fn build(name: &str, options: Options) -> Result<(Option<Drill>, Practice), ScenarioError> {
     if let Some(drill) = Drill::find(name)? {
@@ -157,13 +181,15 @@ fn about(scenario: &str) -> String {
 }
 
 /// Prints the scenarios, then the drills with their difficulty.
-fn list(console: &Console) {
+fn list(args: &PracticeArgs, console: &Console) {
     console.say([tr!("Scenarios:")]);
     console.say(Scenario::names().map(|name| format!("  {name:20} {}", about(name))));
     console.say([tr!("Drills (* easy, *** hard):")]);
-    for drill in Drill::names().filter_map(|name| Drill::find(name).ok().flatten()) {
+    for drill in Drill::names().filter_map(|name| Drill::find_on(name, args.layout).ok().flatten()) {
         let level = "*".repeat(usize::from(drill.level));
-        console.say([format!("  {:20} {level:3} {}", drill.name, drill.title.get())]);
+        let seed = (100..10_000).take_while(|_| args.random).find(|seed| Drill::shuffled(*seed)[0] == drill.name);
+        let seed = seed.map(|seed| format!("--seed {seed}  ")).unwrap_or_default();
+        console.say([format!("  {:20} {level:3} {seed}{}", drill.name, drill.title.get())]);
     }
 }
 

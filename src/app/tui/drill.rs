@@ -1,97 +1,108 @@
-//! Applies a trainee's fixes in a drill to the practice cluster.
+//! Runs a trainee's commands on the practice cluster, and watches for the cluster to work again.
 
-use std::{
-    fs, io,
-    process::Command,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
-use tokio::sync::mpsc::UnboundedSender;
+use tokio::{sync::mpsc::UnboundedSender, task::JoinSet};
 
-use super::Inner;
+use super::{Inner, transcript::Transcript};
 use crate::{
-    inspect::check,
-    practice::Practice,
+    app::paths::Home,
+    inspect::{
+        Severity, check,
+        repair::{Agenda, Tried},
+    },
+    practice::{Practice, shell::Shell},
     remote::Reader,
     training::drill::Drill,
-    ui::{DrillMsg, Msg},
+    ui::{DrillMsg, DrillWish, Msg},
 };
 
-/// Number of checks after an action that should fix the fault. Members need time to reconnect, and an apiserver to
-/// start.
-const CHECKS: u32 = 24;
-
-/// Number of checks after a file change, or after an action that cannot fix the fault alone.
-const FEW_CHECKS: u32 = 6;
-
-/// Pause between two checks.
-const BETWEEN: Duration = Duration::from_millis(700);
+/// The pause between two looks at the cluster. It doubles after each preflight check, up to the second value.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(700), Duration::from_secs(10));
 
 /// A drill in progress and its practice cluster.
-#[derive(Clone)]
 pub struct Trainee {
     drill: Arc<Drill>,
     practice: Practice,
+    pub shell: Shell,
+    pub transcript: Transcript,
     to: UnboundedSender<Inner>,
-    /// Set after a manual file change. From then on, any action can complete the fix.
-    edited: Arc<AtomicBool>,
+    judge: JoinSet<()>,
 }
 
 impl Trainee {
     pub fn new(drill: Arc<Drill>, practice: Practice, to: UnboundedSender<Inner>) -> Self {
-        Self { drill, practice, to, edited: Arc::default() }
+        tokio::spawn(advise(practice.fork(), to.clone()));
+        let shell = Shell::new(&practice);
+        let transcript = Transcript::new(&drill);
+        let mut trainee = Self { drill, practice, shell, transcript, to, judge: JoinSet::new() };
+        trainee.judge_soon();
+        trainee
     }
 
-    pub fn repair(&self, at: usize) {
-        let can_help =
-            self.drill.repairs.get(at).is_some_and(|repair| repair.right) || self.edited.load(Ordering::SeqCst);
-        let refused = self.drill.repair(at, &self.practice).err();
-        tokio::spawn(self.clone().judge(Some(at), refused, if can_help { CHECKS } else { FEW_CHECKS }));
-    }
-
-    /// Opens a copy of a file in the trainee's editor, and writes it to its host. A file that is left empty is removed.
-    pub fn edit(&self, at: usize) -> Result<(), String> {
-        let name = &self.drill.files[at];
-        let before = self.practice.read_text(name)?;
-        if before.contains("PRIVATE KEY") {
-            return Err(tr!("{file} contains a private key, which is never shown", file = name));
-        }
-        let edit = || -> io::Result<String> {
-            let copy = tempfile::NamedTempFile::with_suffix(format!("-{}", name.replace([':', '/'], "-")))?;
-            fs::write(&copy, &before)?;
-            let status =
-                Command::new("sh").args(["-c", r#"${VISUAL:-${EDITOR:-vi}} "$0""#]).arg(copy.path()).status()?;
-            if status.success() { fs::read_to_string(copy) } else { Err(io::Error::other(status.to_string())) }
+    pub fn grant(&mut self, wish: DrillWish) -> Option<DrillMsg> {
+        let exchange = match wish {
+            DrillWish::Complete(line) => return Some(DrillMsg::Completed(self.shell.complete(&line))),
+            DrillWish::Hinted(hint) => {
+                self.transcript.note(&tr!("Hint: {hint}", hint));
+                return None;
+            }
+            DrillWish::Script(script) => {
+                let exchanges = Shell::run_script(&self.practice, &script);
+                self.transcript.note(trs!("A multiple-choice answer ran these commands:"));
+                for exchange in &exchanges {
+                    self.transcript.add(exchange);
+                }
+                self.judge_soon();
+                return Some(DrillMsg::Scripted(exchanges));
+            }
+            DrillWish::Run(line) => self.shell.run(&line),
+            DrillWish::Save(document) => self.shell.save(&document),
         };
-        let after = edit().map_err(|why| tr!("the editor failed ({why}); set EDITOR to one that is installed", why))?;
-        if after != before {
-            self.edited.store(true, Ordering::SeqCst);
-            let saved = if after.trim().is_empty() {
-                self.practice.remove_file(name)
-            } else {
-                self.practice.write_text(name, &after)
-            };
-            tokio::spawn(self.clone().judge(None, saved.err(), FEW_CHECKS));
-        }
-        Ok(())
+        self.transcript.add(&exchange);
+        self.judge_soon();
+        Some(DrillMsg::Typed { exchange, prompt: self.shell.prompt(), document: self.shell.take_document() })
     }
 
-    /// Checks until the fault is fixed, at most as often as given, and tells the screen.
-    async fn judge(self, repair: Option<usize>, refused: Option<String>, checks: u32) {
-        let hosts = Reader::new(Arc::new(self.practice.clone()));
-        for left in (0..checks).rev() {
-            let checked = check(&self.practice.cluster, &hosts).await;
-            let cured = self.drill.cleared(&checked.observed, &self.practice);
-            if cured || left == 0 || refused.is_some() {
-                let _ = self.to.send(Inner::Checked(checked));
-                let _ = self.to.send(Inner::Msg(Msg::Drill(DrillMsg { repair, refused, cured })));
+    fn judge_soon(&mut self) {
+        self.judge = JoinSet::new();
+        self.judge.spawn(judge(self.drill.clone(), self.practice.clone(), self.to.clone()));
+    }
+}
+
+/// Waits until the cluster works, which can also be the result of one of banister's own procedures.
+async fn judge(drill: Arc<Drill>, practice: Practice, to: UnboundedSender<Inner>) {
+    let hosts = Reader::new(Arc::new(practice.clone()));
+    let (mut pause, longest) = PAUSES;
+    loop {
+        tokio::time::sleep(pause).await;
+        if drill.seems_cleared(&practice) {
+            if drill.cleared(&check(&practice.cluster, &hosts).await.observed, &practice) {
+                let _ = to.send(Inner::Msg(Msg::Drill(DrillMsg::Cured)));
                 return;
             }
-            tokio::time::sleep(BETWEEN).await;
+            pause = longest.min(pause * 2);
         }
     }
+}
+
+/// Plans a repair on a copy of the broken cluster, for the debrief.
+async fn advise(practice: Practice, to: UnboundedSender<Inner>) {
+    let hosts = Reader::new(Arc::new(practice.clone()));
+    let backups = Home::of_practice(&practice.cluster).backups(&practice.cluster);
+    let mut checked = check(&practice.cluster, &hosts).await;
+    Box::pin(checked.read_history(&backups, &hosts)).await;
+    let plan = Box::pin(Agenda::read(&checked, &hosts, &backups, None, &Tried::new())).await.outline();
+    let advice = match checked.observed.findings.first().filter(|first| first.severity > Severity::Info) {
+        None => tr!("Nothing, because the check does not see this fault before a step runs into it."),
+        Some(first) if plan.is_empty() => {
+            tr!(
+                "It leaves this decision to you. The check reports: {what}. {fix}",
+                what = first.headline(),
+                fix = first.fix
+            )
+        }
+        Some(first) => tr!("The check reports: {what}. The repair would {plan}.", what = first.headline(), plan),
+    };
+    let _ = to.send(Inner::Msg(Msg::Drill(DrillMsg::Advice(advice))));
 }

@@ -103,7 +103,7 @@ pub(super) struct Tui<'t> {
     pub events: Option<UnboundedReceiver<Event>>,
     pub stop: Arc<AtomicBool>,
     pub live: Live,
-    trainee: Option<Trainee>,
+    pub trainee: Option<Trainee>,
     /// Set if quorum changes need the approval of a second person.
     pub approver: Option<TwoPersonApproval>,
     /// For the exit code.
@@ -130,8 +130,9 @@ impl<'t> Tui<'t> {
         }
         let mut trainee = None;
         if let (Some(drill), Some(Hosts::Practice(practice))) = (&visit.drill, &visit.hosts) {
-            model = model.with_drill(drill.clone());
-            trainee = Some(Trainee::new(drill.clone(), practice.clone(), to.clone()));
+            let begun = Trainee::new(drill.clone(), practice.clone(), to.clone());
+            model = model.with_drill(drill.clone(), visit.level, begun.shell.prompt());
+            trainee = Some(begun);
         }
         let outcome = if visit.task.is_some() { Outcome::Stopped } else { Outcome::Done };
         let asker = Arc::new(AtScreen::new(to));
@@ -291,10 +292,10 @@ impl<'t> Tui<'t> {
                     welcome::keep_score(name, points);
                 }
             }
-            Effect::Drill(DrillWish::Repair(at)) => self.trainee.iter().for_each(|trainee| trainee.repair(at)),
-            Effect::Drill(DrillWish::Edit(at)) => {
-                if let Some(Err(why)) = self.trainee.clone().map(|trainee| self.lend(|| trainee.edit(at))) {
-                    self.tell(Msg::Say(why));
+            Effect::Drill(wish) => {
+                if let Some(msg) = self.trainee.as_mut().and_then(|trainee| trainee.grant(wish)) {
+                    self.live.nudge();
+                    self.tell(Msg::Drill(msg));
                 }
             }
         }

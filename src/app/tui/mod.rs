@@ -8,6 +8,7 @@ mod input;
 mod live;
 mod planner;
 pub mod screen;
+mod transcript;
 mod two_person_approval;
 mod visit;
 pub mod welcome;

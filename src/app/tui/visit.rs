@@ -27,6 +27,7 @@ pub(in crate::app) struct Visit {
     /// Name of the guided walk.
     pub walk: Option<String>,
     pub drill: Option<Arc<Drill>>,
+    pub level: crate::ui::Level,
 }
 
 impl Visit {
@@ -56,11 +57,15 @@ async fn run(mut visit: Visit, mut taken: Taken) -> u8 {
     loop {
         visit.hosts = visit.hosts.map(|hosts| hosts.limited(limit));
         let (mut tui, inbox) = Tui::new(visit, &mut taken);
-        match tui.run(inbox).await {
+        let leave = tui.run(inbox).await;
+        let mut farewell = tui.model.farewell();
+        if let Some(trainee) = &mut tui.trainee {
+            farewell.push(trainee.transcript.finish(&farewell));
+        }
+        match leave {
             Leave::For(next) => visit = *next,
             Leave::Quit => {
                 let outcome = tui.outcome;
-                let farewell = tui.model.farewell();
                 drop(tui);
                 taken.give_back();
                 print_lines(farewell);

@@ -19,8 +19,7 @@ const FLAGS: &str = "
     trusted-ca-file wal-dir";
 
 /// Flags without a value.
-const SWITCHES: &str =
-    "client-cert-auth debug enable-pprof enable-v2 peer-client-cert-auth pre-vote strict-reconfig-check";
+const SWITCHES: &str = "client-cert-auth debug enable-pprof enable-v2 force-new-cluster peer-client-cert-auth pre-vote strict-reconfig-check";
 
 /// Certificate and key, with the CA that verifies the other side.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -51,6 +50,8 @@ pub struct Config {
     pub token: String,
     /// Whether `--initial-cluster-state` is `existing`.
     pub existing: bool,
+    /// Whether it removes all other members at its start.
+    pub forces_new_cluster: bool,
     /// In bytes.
     pub quota: i64,
     /// Files for the client port.
@@ -120,6 +121,7 @@ impl Config {
             name,
             token: get("initial-cluster-token", "etcd-cluster"),
             existing: state == "existing",
+            forces_new_cluster: get("force-new-cluster", "false") != "false",
             quota: get("quota-backend-bytes", "").parse().ok().filter(|bytes| *bytes > 0).unwrap_or(DEFAULT_QUOTA),
             client: pair(""),
             peer: pair("peer-"),

@@ -72,7 +72,7 @@ pub(super) fn open(world: &mut World, name: &HostName, data: &Path, ids: StoredM
     let Some(Entry { kind: Kind::File(bytes), owner, .. }) = files.followed(&data.join(DATABASE)).cloned() else {
         return Ok(());
     };
-    if !bolt::has_magic(&bytes) {
+    if serde_json::from_slice::<StoredMember>(&bytes).is_ok() {
         return Ok(());
     }
     let Database { store, members, .. } = Database::parse(&bytes).ok_or("failed to open database: invalid database")?;

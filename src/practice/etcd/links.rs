@@ -116,7 +116,7 @@ fn failure(world: &World, from: &Process, to: &Process) -> Option<Failure> {
 }
 
 /// Reason why a certificate is rejected, in the wording of Go.
-fn refused(pem: Option<&[u8]>, ca: Option<&[u8]>, usage: &str, now: i64) -> Option<String> {
+pub fn refused(pem: Option<&[u8]>, ca: Option<&[u8]>, usage: &str, now: i64) -> Option<String> {
     let Some(pem) = pem else { return Some("tls: client didn't provide a certificate".into()) };
     let info = memo::cert_info(pem)?;
     if !info.valid_at(now) {

@@ -145,6 +145,12 @@ pub struct Process {
 }
 
 impl Process {
+    /// Part of a counter, for a member that does not have the whole database yet.
+    #[expect(clippy::cast_possible_truncation, clippy::cast_precision_loss, reason = "a share of a counter")]
+    pub fn share_of(&self, counter: i64, cluster: &Cluster, now: Duration) -> i64 {
+        (counter as f64 * self.progress(cluster, now)) as i64
+    }
+
     /// Part of the database that it has, from 0 to 1.
     pub fn progress(&self, cluster: &Cluster, now: Duration) -> f64 {
         match (self.fetching, cluster.catch_up) {

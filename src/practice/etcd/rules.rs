@@ -114,6 +114,19 @@ pub fn remove(cluster: &mut Cluster, id: u64, asked: Asked) -> Result<(), Status
     Ok(())
 }
 
+/// `MemberUpdate`. Open connections stay open.
+pub fn update(cluster: &mut Cluster, id: u64, urls: &[String]) -> Result<(), Status> {
+    if urls.is_empty() || !urls.iter().all(|url| is_url(url)) {
+        return Err(Status::invalid_argument("etcdserver: given member URLs are invalid"));
+    }
+    if cluster.members.values().any(|other| other.id != id && other.peer_urls.iter().any(|url| urls.contains(url))) {
+        return Err(precondition("etcdserver: Peer URLs already exists"));
+    }
+    cluster.members.get_mut(&id).ok_or_else(no_member)?.peer_urls = urls.to_vec();
+    cluster.index += 1;
+    Ok(())
+}
+
 /// `MemberPromote`. `progress` is the part of the leader's log that the member has.
 pub fn promote(cluster: &mut Cluster, id: u64, progress: f64, asked: Asked) -> Result<(), Status> {
     if !asked.version.has_learners() {

@@ -80,10 +80,8 @@ impl Here<'_> {
         if self.learner() { Err(Status::unavailable("etcdserver: rpc not supported for learner")) } else { Ok(()) }
     }
 
-    /// Part of a counter, for a member that does not have the whole database yet.
-    #[expect(clippy::cast_possible_truncation, clippy::cast_precision_loss, reason = "a share of a counter")]
     fn so_far(&self, of: i64) -> i64 {
-        (of as f64 * self.process.progress(self.cluster, self.now)) as i64
+        self.process.share_of(of, self.cluster, self.now)
     }
 
     fn header(&self) -> pb::PbResponseHeader {

@@ -93,6 +93,11 @@ pub fn process(world: &mut World, launch: Launch, mut config: Config) -> Result<
     }
     if let Some(cluster) = world.etcd.clusters.get_mut(&identity.cluster) {
         cluster.version = Some(version);
+        if config.forces_new_cluster {
+            cluster.store = cluster.database(identity.member).store;
+            cluster.removed.extend(cluster.members.keys().filter(|id| **id != identity.member));
+            cluster.members.retain(|id, _| *id == identity.member);
+        }
     }
     if let Some(host) = world.hosts.get_mut(&launch.host).filter(|_| stored.is_none()) {
         disk::create(&mut host.files, &config.data, identity, None, &Owner::both(&launch.user)).map_err(|e| {

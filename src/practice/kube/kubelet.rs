@@ -260,8 +260,6 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
     let cluster = &config["clusters"][0]["cluster"];
     let user = &config["users"][0]["user"];
     let (name_or_address, port) = cluster["server"].as_str()?.split_once("://")?.1.rsplit_once(':')?;
-    let resolved = String::from_utf8(look::resolve(host, name_or_address).stdout).ok()?;
-    let addresses = resolved.lines().filter_map(|l| l.parse().ok()).collect::<Vec<IpAddr>>();
     let port = port.parse().ok()?;
     let file = |holder: &Value, key: &str| match holder[format!("{key}-data")].as_str() {
         Some(data) => STANDARD.decode(data).ok().map(Bytes::from),
@@ -276,6 +274,28 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
     if node_in(&cert).filter(|node| *node != world.kube.kubelets[name].node).is_some_and(is_of_another) {
         return None;
     }
+    let servers = servers_behind(world, name, name_or_address, port)?;
+    servers.into_iter().find_map(|server| {
+        let there = world.hosts.values().find(|h| h.address == server.ip() && h.power == Power::Up)?;
+        if there.name != *name && !there.lets_in(server.port()) {
+            return None;
+        }
+        let process = world.kube.processes.iter().find(|p| p.host == there.name && p.listens(server.port(), now))?;
+        let api = process.api.as_ref()?;
+        let time = Duration::from_secs(u64::try_from(there.epoch_ms() / 1000).ok()?);
+        api.callers.verify_client_cert(&cert, &[], UnixTime::since_unix_epoch(time)).ok()?;
+        let named = |ip| wrong_name(api.served(), ip, false).is_none();
+        let trusted = is_signed_by(api.served(), &ca) && name_or_address.parse().map_or(true, named);
+        if trusted { api.etcd(world, &there.name) } else { None }
+    })
+}
+
+/// The addresses that a host reaches through an endpoint, behind any proxy or load balancer.
+pub fn servers_behind(world: &mut World, name: &HostName, name_or_address: &str, port: u16) -> Option<Vec<SocketAddr>> {
+    let now = world.clock.now();
+    let host = world.hosts.get(name)?;
+    let resolved = String::from_utf8(look::resolve(host, name_or_address).stdout).ok()?;
+    let addresses = resolved.lines().filter_map(|l| l.parse().ok()).collect::<Vec<IpAddr>>();
     let mut servers = Vec::new();
     for address in addresses {
         let proxy = if address.is_loopback() { world.kube.containers.get_mut(name) } else { None };
@@ -291,20 +311,7 @@ pub fn reached_by(world: &mut World, name: &HostName) -> Option<u64> {
         }
     }
     let behind = |to| balancers::servers(world, to).map_or_else(|| vec![to], |(_, servers)| servers);
-    let servers: Vec<_> = servers.into_iter().flat_map(behind).collect();
-    servers.into_iter().find_map(|server| {
-        let there = world.hosts.values().find(|h| h.address == server.ip() && h.power == Power::Up)?;
-        if there.name != *name && !there.lets_in(server.port()) {
-            return None;
-        }
-        let process = world.kube.processes.iter().find(|p| p.host == there.name && p.listens(server.port(), now))?;
-        let api = process.api.as_ref()?;
-        let time = Duration::from_secs(u64::try_from(there.epoch_ms() / 1000).ok()?);
-        api.callers.verify_client_cert(&cert, &[], UnixTime::since_unix_epoch(time)).ok()?;
-        let named = |ip| wrong_name(api.served(), ip, false).is_none();
-        let trusted = is_signed_by(api.served(), &ca) && name_or_address.parse().map_or(true, named);
-        if trusted { api.etcd(world, &there.name) } else { None }
-    })
+    Some(servers.into_iter().flat_map(behind).collect())
 }
 
 /// The node whose credentials a certificate is.

@@ -119,7 +119,7 @@ impl NodeObject {
     }
 
     /// Status, reason and message of the Ready condition.
-    fn condition(&self, world: &World) -> [&'static str; 3] {
+    pub fn condition(&self, world: &World) -> [&'static str; 3] {
         let now = world.clock.now();
         let ready = ["True", "KubeletReady", "kubelet is posting ready status"];
         let silent = ["Unknown", "NodeStatusUnknown", "Kubelet stopped posting node status."];
@@ -144,6 +144,8 @@ impl NodeObject {
     /// Node as in the API.
     pub fn json(&self, world: &World) -> Value {
         let [status, reason, message] = self.condition(world);
+        let has_docker = world.hosts.get(&self.host).is_none_or(|host| host.units.contains_key("docker"));
+        let runtime = if has_docker { "docker://20.10.24" } else { "containerd://2.2.10" };
         let mut spec = json!({});
         if !self.taints.is_empty() {
             spec["taints"] = json!(self.taints);
@@ -172,7 +174,7 @@ impl NodeObject {
                 "nodeInfo": {
                     "kubeletVersion": self.version,
                     "kubeProxyVersion": self.version,
-                    "containerRuntimeVersion": "docker://20.10.24",
+                    "containerRuntimeVersion": runtime,
                     "operatingSystem": "linux",
                     "architecture": "amd64",
                 },

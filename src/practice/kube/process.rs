@@ -47,8 +47,9 @@ const ETCD: &str = "etcd";
 /// Program that the image of nginx starts.
 const NGINX: &str = "nginx";
 
-/// Name of a static pod among the etcd processes of the host, where a unit can have the name of the program.
-pub const ETCD_POD: &str = "static pod etcd";
+/// Name of a static pod among the etcd processes of the host, where a unit can have the name of the program. It is
+/// also the name of its log.
+pub const ETCD_POD: &str = "container:etcd";
 
 /// Components that can also be units.
 pub const CONTROL_PLANE: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
@@ -86,7 +87,7 @@ pub struct Process {
     /// Configuration, if it is a running apiserver.
     pub api: Option<Apiserver>,
     /// Number of failures, for the back-off.
-    failures: u32,
+    pub failures: u32,
     /// Dropped when the process ends, which closes its connections.
     alive: Option<watch::Sender<()>>,
 }
@@ -305,7 +306,8 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     process.start = host.ticks();
     process.api = api;
     process.alive = Some(watch::channel(()).0);
-    log(host, process.program(), 'I', "server.go:189] Version: v1.20.1");
+    let version = world.kube.kubelets.get(&host.name).map_or("unknown", |kubelet| &kubelet.version);
+    log(host, process.program(), 'I', &format!("server.go:189] Version: {version}"));
     let name = host.name.clone();
     if process.program() == NGINX
         && let Err(why) = proxy::start_pod(world, &name, pid)

@@ -17,7 +17,7 @@ use crate::practice::{
 };
 
 pub(super) const NODES: &str = "/api/v1/nodes/";
-const NAMESPACE: &str = "/registry/namespaces/kube-system";
+pub(in crate::practice) const NAMESPACE: &str = "/registry/namespaces/kube-system";
 const WITH_CA: &str = "/registry/configmaps/kube-system/extension-apiserver-authentication";
 
 /// The value of a key.

@@ -43,6 +43,7 @@ impl Request<'_> {
                 }
                 Ok(page.reply("PodList", pods))
             }
+            ["api", "v1", "namespaces", _, "pods"] => Ok(list("PodList", &[])),
             ["api", "v1", "namespaces", "kube-system", "pods", name] => self.pod(name),
             ["api", "v1", "namespaces", "kube-system", "pods", name, "log"] => {
                 let own = self.store().agents.iter().find(|(_, a)| a.name == *name);

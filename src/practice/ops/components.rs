@@ -23,7 +23,7 @@ pub fn list(world: &World, name: &HostName, programs: &[Program]) -> Done {
     let wanted = |program: &str| programs.iter().copied().find(|p| p.name() == program);
     let mut found: Vec<Process> = Vec::new();
     for (unit, state) in host.units.iter().filter(|(_, unit)| unit.is_active()) {
-        let path = program(state);
+        let path = state.program();
         if let Some(program) = path.rsplit('/').next().and_then(wanted) {
             found.push(Process {
                 program,
@@ -69,12 +69,6 @@ fn add_workers(world: &World, name: &HostName, found: &mut Vec<Process>) {
     let loaded = world.balancers.loaded.get(&(name.clone(), Program::Haproxy));
     let ports = balancers::ports(world, name);
     found.extend(loaded.map(|loaded| Process { pid: main.pid + 1, start: loaded.at, ports, ..main }));
-}
-
-/// Path of the program that a unit runs.
-fn program(unit: &Unit) -> &str {
-    let command = units::setting(unit.loaded.as_deref().unwrap_or_default(), "ExecStart").unwrap_or_default();
-    command.split_whitespace().next().unwrap_or_default()
 }
 
 /// TCP ports of a unit's main process.

@@ -26,6 +26,17 @@ impl Done {
         Self { status, stdout: Vec::new(), stderr: stderr.into() }
     }
 
+    /// The output of several commands. It is a failure if one of them has failed.
+    pub fn of_all(results: impl IntoIterator<Item = Result<Self, Self>>) -> Result<Self, Self> {
+        let mut all = Self::default();
+        for Ok(one) | Err(one) in results {
+            all.status = all.status.max(one.status);
+            all.stdout.extend(one.stdout);
+            all.stderr += &one.stderr;
+        }
+        if all.status == 0 { Ok(all) } else { Err(all) }
+    }
+
     /// The requested item does not exist.
     pub fn not_there() -> Self {
         Self { status: NOT_THERE, ..Self::default() }

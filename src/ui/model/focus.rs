@@ -79,7 +79,7 @@ impl Model {
             _ if self.focus.open.is_some() || !self.asks.is_empty() || self.fatal.is_some() => false,
             Page::Main => self.stage == Stage::Cluster && self.list.is_none(),
             Page::Etcd | Page::Nodes | Page::Certs | Page::Logs => true,
-            Page::Task | Page::Steps | Page::Masters => false,
+            Page::Task | Page::Shell | Page::Steps | Page::Masters => false,
         }
     }
 

@@ -70,6 +70,7 @@ pub enum Page {
     #[default]
     Main,
     Task,
+    Shell,
     Steps,
     Etcd,
     Nodes,
@@ -215,7 +216,7 @@ impl Model {
 
     pub(in crate::ui) fn pages(&self) -> Vec<Page> {
         let live = [Page::Etcd, Page::Nodes, Page::Certs, Page::Masters, Page::Logs];
-        let task = self.training.drill.as_ref().map(|_| Page::Task).into_iter();
+        let task = self.training.drill.iter().flat_map(|_| [Page::Task, Page::Shell]);
         match self.stage {
             Stage::Start | Stage::Connecting => vec![Page::Main],
             Stage::Plan => vec![Page::Main, Page::Steps],

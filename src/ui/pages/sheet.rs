@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use ratatui::{
+    drill,
     layout::Rect,
     text::{Line, Span},
 };
@@ -41,7 +42,7 @@ pub struct Sheet<'m> {
     pub(super) details: &'m [Line<'static>],
     pub foot: Lines,
     /// Lines of the body that are visible until the operator scrolls.
-    pub(super) selected: Range<usize>,
+    pub selected: Range<usize>,
     /// Whether the lines of the body start with their own margin.
     pub has_margin: bool,
     /// For the clipboard.
@@ -81,7 +82,7 @@ impl Sheet<'_> {
     }
 
     /// Sets the title. The head repeats one that is too long for the frame.
-    pub(super) fn entitle(&mut self, title: &str, tone: Tone) {
+    pub fn entitle(&mut self, title: &str, tone: Tone) {
         self.title = span(title, tone);
         if text::width(title) > self.head.width {
             self.head.prose(title, tone);
@@ -139,6 +140,7 @@ impl Page {
             (Self::Main, Stage::Result) => trs!("Result"),
             (Self::Main, _) => trs!("Cluster"),
             (Self::Task, _) => trs!("Task"),
+            (Self::Shell, _) => "Shell",
             (Self::Steps, _) => trs!("Steps"),
             (Self::Etcd, _) => "etcd",
             (Self::Nodes, _) => trs!("Nodes"),
@@ -187,7 +189,8 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
         (_, Page::Main, Stage::Run) => run::fill(model, page),
         (_, Page::Main, Stage::Result) => result::fill(model, page),
         (_, Page::Steps, _) => browser::fill(model, page),
-        (_, Page::Task, _) => training::fill_drill(model, page),
+        (_, Page::Task, _) => drill::task_page::fill(model, page),
+        (_, Page::Shell, _) => drill::shell_page::fill(model, page),
         _ => panels::fill(model, inner, page),
     }
     sheet

@@ -72,7 +72,7 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
             model.field = None;
             model.scroll.clear();
         }
-        Msg::Drill(msg) => training::apply(model, msg),
+        Msg::Drill(msg) => crate::ui::drill::task::apply(model, msg),
         Msg::Terminate => answers::stop(model, Stopping::AndQuit),
         Msg::Fatal(what) => {
             answers::stop(model, Stopping::Soon);

@@ -14,6 +14,7 @@ use crate::{
     procedures::offer::Next,
     remote::clean,
     ui::{
+        drill::prompt,
         keys::{self, Action},
         menu::{self, Does, Item},
         message::{Ask, Effect, Place, Secret},
@@ -32,6 +33,9 @@ pub fn key(model: &mut Model, key: &KeyEvent) {
     let typed = keys::typed(key);
     // The operator is here.
     model.attention.1 = None;
+    if prompt::key(model, key) {
+        return;
+    }
     if action == Some(Action::Quit) && typed.is_none() {
         (model.field, model.timing.answer) = (None, None);
         return quit(model);
@@ -75,6 +79,8 @@ pub fn paste(model: &mut Model, text: &str) {
     let line = text.split(['\r', '\n']).next().unwrap_or_default();
     if let Some(secret) = secret(model) {
         *secret = secret.with(line);
+    } else if model.prompt().is_some() {
+        prompt::paste(model, text);
     } else if let Some((Field::Search | Field::Address | Field::Form(_), typed)) = &mut model.field {
         *typed = typed.chars().chain(clean::line(line).chars()).take(LONGEST).collect();
     } else {
@@ -146,6 +152,9 @@ fn on_page(model: &mut Model, action: Action) {
         Action::Details if action.applies(model) => show_details(model, !model.details),
         Action::Enter if model.stage == Stage::Plan => start(model),
         Action::Enter if model.quiz().is_some_and(|quiz| quiz.chosen.is_some()) => close_quiz(model),
+        Action::Enter if model.page == Page::Main && model.quiz().is_some() && model.selected.is_none() => {
+            model.say(trs!("Press the number of your answer, or select it with the arrow keys."));
+        }
         Action::Enter => match selected(model) {
             None => rows::open(model),
             item => choose(model, item),
