@@ -1,21 +1,14 @@
 //! The state of a guided walk, and what it shares with a drill.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::collections::BTreeMap;
 
 use super::{
-    draw::Tone,
     drill::task::{self, Task},
-    menu::{Does, Item, List},
-    message::{DrillMsg, DrillWish, Effect},
+    menu::{Does, Item},
+    message::Effect,
     model::Model,
 };
-use crate::{
-    remote::clean,
-    training::{
-        drill::Drill,
-        quiz::{self, Facts, Posed},
-    },
-};
+use crate::training::quiz::{self, Facts, Posed};
 
 /// Points for a right answer in a guided walk.
 const RIGHT: usize = 5;

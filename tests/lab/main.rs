@@ -27,6 +27,7 @@ mod matrix;
 mod new_host;
 mod outages;
 mod parts;
+mod prompt;
 mod reader;
 mod renew;
 mod restore;

@@ -1,4 +1,4 @@
-//! Every drill: its fault shows, a wrong fix does not help, the right one does, and then adding masters works.
+//! Every drill: its fault shows, typing a wrong fix does not help, typing the right one does, and then adding masters works.
 
 use std::time::Duration;
 
@@ -7,8 +7,15 @@ use banister::{
     cluster::HostName,
     engine::{Ending, Event, Phase, confirm::Choice, event::Outcome},
     inspect::{HostObserved, Ready, inspect_host, inspect_kube},
-    practice::{Options, attempts::Attempt, checks::Check},
-    training::drill::{Drill, Sign},
+    practice::{
+        Options,
+        checks::Check,
+        shell::{Exchange, NOT_FOUND, Shell, UNSUPPORTED},
+    },
+    training::{
+        drill::{Drill, Sign},
+        variant::Layout,
+    },
     ui::comparison::Matrix,
     watch::{self, LogMsg, Source},
 };
@@ -182,59 +189,69 @@ async fn added(desk: &TestCluster, through: Phase, expected: impl Fn(&Ran) -> bo
     ran
 }
 
-async fn drilled(name: &str) {
-    let drill = drill(name);
-    let desk = begun(&drill);
-    assert_eq!(hidden(&drill, &desk).await, None, "{name}: the fault does not show");
-    // If a check is fast, it runs after each wrong fix. The steps run only once, after all wrong fixes.
-    let walked = matches!(drill.sign, Sign::Step { .. } | Sign::Waits { .. });
-    for (at, repair) in drill.repairs.iter().enumerate().filter(|(_, r)| !r.right) {
-        let _ = drill.repair(at, &desk.practice);
-        if !walked {
-            // Time for what was restarted to be up again, so that nothing else keeps it from being cured.
-            desk.practice.pass(Duration::from_mins(1));
-            assert!(!cleared(&drill, &desk, 3).await, "{name}: {} cures it", repair.text.en);
-        }
+/// Types a script, all of whose commands the shell must support.
+fn typed(desk: &TestCluster, script: &str) -> Vec<Exchange> {
+    let exchanges = Shell::run_script(&desk.practice, script);
+    for Exchange { prompt, command, output, status, .. } in &exchanges {
+        println!("{prompt}{command}\n{}", output.trim_end());
+        assert!(
+            ![UNSUPPORTED, NOT_FOUND].contains(status) && !output.contains("practice shell"),
+            "{command}: {output}"
+        );
     }
-    match drill.sign {
-        Sign::Finding { .. } | Sign::Compared { .. } | Sign::Log { .. } | Sign::Node { .. } | Sign::Member { .. } => {}
-        Sign::Step { .. } => assert_eq!(hidden(&drill, &desk).await, None, "{name}: a wrong repair cures it"),
-        // A full wait takes minutes, so only check that the learner was not promoted.
-        Sign::Waits { .. } => assert_eq!(desk.members().await.voters().learners, 1, "{name}"),
-    }
-    let right = drill.repairs.iter().position(|r| r.right).unwrap();
-    assert_eq!(drill.repair(right, &desk.practice), Ok(()), "{name}");
-    assert!(cleared(&drill, &desk, 100).await, "{name}: {:#?}", desk.blocking().await);
-    let ran = added(&desk, through(&drill), |_| false).await;
-    assert_eq!(ran.outcome, Outcome::Done, "{name}: {}", ran.why);
+    exchanges
 }
 
-/// Fixes the fault by hand: changes the files, then runs the actions that make a program read them again.
-async fn by_hand(name: &str, files: &[(&str, Option<&str>)], then: &[Attempt]) {
-    let drill = drill(name);
+async fn drilled(name: &str, layout: Layout) -> bool {
+    let file = format!("{}/assets/practice/drills/{name}.yaml", env!("CARGO_MANIFEST_DIR"));
+    let Some(drill) = Drill::parse(name, &std::fs::read_to_string(file).unwrap(), Some(layout)).unwrap() else {
+        return false;
+    };
+    let name = format!("{name} on {layout:?}");
     let desk = begun(&drill);
-    for (file, text) in files {
-        assert!(drill.files.iter().any(|f| f == file), "{name}: {file} is not shown");
-        match text {
-            Some(text) => desk.practice.write_text(file, text).unwrap(),
-            None => desk.practice.remove_file(file).unwrap(),
-        }
+    // The symptoms are described for the drill's own layout. On both, the cluster must count as broken.
+    if layout == Layout::HandBuilt || drill.kubeadm.is_none() || drill.needs_a_run() {
+        assert_eq!(hidden(&drill, &desk).await, None, "{name}: the fault does not show");
     }
-    for attempt in then {
-        desk.practice.attempt(attempt).unwrap();
+    for cause in &drill.causes {
+        assert!(typed(&desk, &cause.script).iter().all(|exchange| exchange.harms.is_empty()), "{name}");
     }
-    assert!(cleared(&drill, &desk, 200).await, "{name} is not cured by hand: {:#?}", desk.blocking().await);
+    assert!(!cleared(&drill, &desk, 1).await, "{name}: nothing is broken");
+
+    let mistakes: Vec<_> = drill.repairs.iter().filter(|repair| repair.mistake.is_some()).collect();
+    assert!(!mistakes.is_empty(), "{name}");
+    // A beginner can choose every wrong fix before the right one.
+    let beginner = TestCluster::at(desk.practice.fork());
+    for mistake in mistakes {
+        typed(&beginner, &mistake.script);
+        beginner.practice.pass(Duration::from_mins(1));
+        assert!(!cleared(&drill, &beginner, 1).await, "{name}: \"{}\" fixes it", mistake.text.en);
+    }
+    let solution = &drill.solution().unwrap().script;
+    for exchange in typed(&desk, solution) {
+        assert!(!exchange.harms.iter().any(|harm| harm.is_outage()), "{name}: {exchange:?}");
+    }
+    assert!(recovers(&drill, &desk).await, "{name}: {:#?}", desk.blocking().await);
+    typed(&beginner, solution);
+    assert!(recovers(&drill, &beginner).await, "{name}, after the mistakes: {:#?}", beginner.blocking().await);
+
+    if drill.destroyed.is_empty() && layout == Layout::HandBuilt {
+        let ran = added(&desk, through(&drill), |_| false).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{name}: {}", ran.why);
+    }
+    true
 }
 
-fn text(name: &str, file: &str) -> String {
-    begun(&drill(name)).practice.read_text(file).unwrap()
+async fn recovers(drill: &Drill, desk: &TestCluster) -> bool {
+    desk.practice.pass(Duration::from_mins(1));
+    cleared(drill, desk, 10).await
 }
 
 macro_rules! each {
     ($($test:ident $name:literal)*) => {
         $(#[tokio::test(start_paused = true)]
         async fn $test() {
-            drilled($name).await;
+            assert!(drilled($name, Layout::HandBuilt).await | drilled($name, Layout::Kubeadm).await);
         })*
 
         #[test]
@@ -276,43 +293,20 @@ each! {
     lost_master "lost-master"
     burned_rack "burned-rack"
     monday_morning "monday-morning"
+    kubelet_disabled "kubelet-disabled"
+    deleted_cert "deleted-cert"
+    damaged_member "damaged-member"
+    started_empty "started-empty"
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_line_end_taken_out_by_hand_cures_calicos_agent() {
-    let file = "master02:/var/lib/calico/nodename";
-    assert_eq!(text("nodename-newline", file), "master02.example.com\n");
-    let restart = Attempt::Agent { host: "master02".into() };
-    by_hand("nodename-newline", &[(file, Some("master02.example.com"))], &[restart]).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_copy_moved_away_by_hand_gives_the_manifest_its_say() {
-    let copy = "master02:/etc/kubernetes/manifests/kube-apiserver.json.bak";
-    by_hand("stray-manifest", &[(copy, None)], &[]).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_flag_put_right_by_hand_and_the_member_started_cure_the_short_list() {
-    let wrong = "master02:/etc/kubernetes/manifests/kube-apiserver.json";
-    let good = "master01:/etc/kubernetes/manifests/kube-apiserver.json";
-    let text = text("stale-etcd-servers", good).replace("10.10.33.37\"", "10.10.33.38\"");
-    let start = Attempt::Etcd { host: "master01".into(), verb: banister::remote::op::UnitVerb::Start };
-    by_hand("stale-etcd-servers", &[(wrong, Some(&text))], &[start]).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn keys_copied_by_hand_and_a_restart_cure_the_refused_tokens() {
+async fn copied_keys_help_only_after_a_restart_of_any_kind() {
     let drill = drill("service-account-keys");
     let desk = begun(&drill);
-    for name in ["sa.pub", "sa.key"] {
-        let good = desk.practice.read_text(&format!("master01:/etc/kubernetes/pki/{name}")).unwrap();
-        desk.practice.write_text(&format!("master02:/etc/kubernetes/pki/{name}"), &good).unwrap();
-    }
-    desk.practice.pass(Duration::from_mins(1));
-    assert!(!cleared(&drill, &desk, 2).await, "what runs has read the other keys");
-    desk.practice.attempt(&Attempt::StaticPods { host: "master02".into() }).unwrap();
-    assert!(cleared(&drill, &desk, 200).await);
+    typed(&desk, "master01$ scp /etc/kubernetes/pki/sa.* master02:/etc/kubernetes/pki/");
+    assert!(!recovers(&drill, &desk).await, "the running apiserver has read the other keys");
+    typed(&desk, "master02$ reboot");
+    assert!(recovers(&drill, &desk).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -326,8 +320,7 @@ async fn of_a_stray_copy_the_old_flags_run() {
         })
     };
     assert_eq!((flagged("master01"), flagged("master02"), flagged("master03")), (vec![true], vec![false], vec![true]));
-    let right = drill.repairs.iter().position(|r| r.right).unwrap();
-    drill.repair(right, &desk.practice).unwrap();
+    typed(&desk, &drill.solution().unwrap().script);
     assert!(cleared(&drill, &desk, 200).await);
     assert_eq!(flagged("master02"), [true]);
 }
@@ -370,31 +363,20 @@ fn a_check_of_something_that_is_not_there_does_not_hold() {
 async fn a_file_fixed_by_hand_and_a_restart_cure_the_typo_too() {
     let drill = drill("typo-2378");
     let desk = begun(&drill);
-    let file = "master02:/etc/etcd/etcd.conf";
-    assert!(drill.files.iter().any(|f| f == file));
-    let text = desk.practice.read_text(file).unwrap();
-    assert!(text.contains("2378"), "{text}");
-    desk.practice.write_text(file, &text.replace("2378", "2380")).unwrap();
+    let mut shell = Shell::new(&desk.practice);
+    shell.run("ssh master02");
+    shell.run("vi /etc/etcd/etcd.conf");
+    let mut document = shell.take_document().unwrap();
+    document.text = document.text.replace("2378", "2380");
+    shell.save(&document);
     assert!(!cleared(&drill, &desk, 2).await, "etcd reads the file when it starts");
-    let restart = drill.repairs.iter().position(|r| r.text.en.contains("without changing")).unwrap();
-    drill.repair(restart, &desk.practice).unwrap();
+    shell.run("systemctl restart etcd");
     assert!(cleared(&drill, &desk, 100).await);
     let mode = desk.host("master02", |h| {
         let entry = h.files.entry("/etc/etcd/etcd.conf".as_ref()).unwrap();
         (entry.mode, entry.owner.user.clone())
     });
     assert_eq!(mode, (0o644, "etcd".to_owned()), "owner and mode stay");
-}
-
-#[test]
-fn every_file_of_a_drill_is_there() {
-    for name in Drill::names() {
-        let drill = drill(name);
-        let practice = drill.build(Options { speed: SPEED, ..Options::default() }).unwrap();
-        for file in &drill.files {
-            practice.read_text(file).unwrap_or_else(|e| panic!("{name}: {e}"));
-        }
-    }
 }
 
 /// Not `unit-fails` and `stuck-learner`: their faults do not exist until a new member starts.
@@ -406,6 +388,7 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("clocks-apart", "host.clock-wrong"),
         ("old-data", "etcd.data-left"),
         ("disk-full", "host.disk-space-low"),
+        ("kubelet-disabled", "kubelet.down"),
         ("read-only", "host.read-only"),
         ("san-missing", "cert.address-missing"),
         ("expired", "cert.expired"),
@@ -418,6 +401,7 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("stray-manifest", "manifest.duplicate"),
         ("nodename-newline", "calico.name-newline"),
         ("proxy-not-restarted", "proxy.old-config"),
+        ("deleted-cert", "file.missing"),
         ("second-member", "etcd.member-not-started"),
         ("stale-etcd-servers", "apiserver.one-etcd"),
         ("service-account-keys", "keys.differ"),
@@ -426,6 +410,8 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("monday-morning", "cert.expired"),
         ("lost-master", "etcd.dead-voter"),
         ("burned-rack", "host.no-answer"),
+        ("damaged-member", "etcd.data-damaged"),
+        ("started-empty", "etcd.started-empty"),
     ];
     let mut found = Vec::new();
     for name in Drill::names().filter(|name| !["unit-fails", "stuck-learner"].contains(name)) {

@@ -49,6 +49,7 @@ pub mod restore;
 mod round_trips;
 mod scale_out;
 mod secrets;
+mod shell;
 mod short_forms;
 mod start;
 mod step_order;

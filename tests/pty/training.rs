@@ -1,5 +1,7 @@
 //! A drill and a quiz from the command line to the end, and the two terminals of a two-person approval.
 
+use ::banister::training::drill::Drill;
+
 use crate::support::terminal::{Terminal, banister};
 
 /// Presses the digit that stands before words on the screen.
@@ -11,19 +13,39 @@ fn choose(terminal: &mut Terminal, words: &str) {
 }
 
 #[test]
-fn a_drill_is_fixed_in_an_editor_and_its_points_are_kept() {
-    let editor = [("EDITOR", "sed -i s/2378/2380/")];
-    let mut terminal = Terminal::start(&banister(), &["practice", "typo-2378", "--fast"], (80, 24), &editor);
+fn a_random_drill_is_fixed_in_the_shell_and_leaves_a_transcript() {
+    let seed = (0..1000).find(|seed| Drill::shuffled(*seed)[0] == "typo-2378").unwrap().to_string();
+    let arguments = ["practice", "--random", "--seed", &seed, "--level", "shell", "--fast"];
+    let mut terminal = Terminal::start(&banister(), &arguments, (80, 24), &[]);
+    assert!(!terminal.sees("Open the shell").contains("2378"));
+    terminal.press("\r");
+    terminal.sees("root@master01");
+    terminal.press("ssh master02\r");
+    terminal.sees("root@master02");
+    terminal.press("vi notes\r");
+    terminal.sees("save and close");
+    terminal.press("wrong port\u{13}");
+    terminal.sees("+wrong port");
+    terminal.press("sed -i s/2378/2380/ /etc/etcd/etcd.co\t");
+    terminal.sees("etcd.conf");
+    terminal.press("\rsystemctl restart etcd\r");
+    terminal.sees("works again: 100 points");
+    terminal.signal("TERM");
+    terminal.ends();
+    let mut files = std::fs::read_dir(terminal.home().join("state/banister/@drills")).unwrap();
+    let transcript = std::fs::read_to_string(files.next().unwrap().unwrap().path()).unwrap();
+    assert!(transcript.contains("root@master02:~# systemctl restart etcd"), "{transcript}");
+}
+
+#[test]
+fn a_drill_is_fixed_by_multiple_choice_and_its_points_are_kept() {
+    let mut terminal = Terminal::start(&banister(), &["practice", "typo-2378", "--fast"], (80, 24), &[]);
     choose(&mut terminal, "listens for peers on port 2378");
-    terminal.sees("master02$ ss -ltnp");
-    terminal.sees("Set the port to 2380");
-    terminal.press("5");
-    choose(&mut terminal, "master02:/etc/etcd/etcd.conf");
-    terminal.sees("Saved, but the fault is still there");
-    choose(&mut terminal, "without changing its files");
+    terminal.sees("ss -ltnp");
+    choose(&mut terminal, "Set the port to 2380");
     terminal.sees("Fixed: 100 points");
     terminal.press("\u{1b}");
-    terminal.sees(&format!("1 of {} solved", ::banister::training::drill::Drill::names().count()));
+    terminal.sees(&format!("1 of {} solved", Drill::names().count()));
     terminal.press("q");
     assert_eq!(terminal.ends(), 0);
     terminal.assert_restored();

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use banister::ui::Level;
 use banister::{
     actions::{ActionProgress, ShortCommand, Shown},
     cluster::{
@@ -67,6 +68,7 @@ pub const SCENES: &[&str] = &[
     "crash",
     "quiz",
     "drill",
+    "drill-shell",
     "etcd",
     "nodes",
     "certificates",
@@ -577,7 +579,9 @@ pub fn scene(name: &str, size: (u16, u16), theme: Theme) -> Model {
 pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
     let model = match (name, Drill::find("typo-2378")) {
         ("quiz", _) => fresh(size, theme).guided(),
-        ("drill", Ok(Some(drill))) => fresh(size, theme).with_drill(Arc::new(drill)),
+        ("drill" | "drill-shell", Ok(Some(drill))) => {
+            fresh(size, theme).with_drill(Arc::new(drill), Level::Choices, "root@master01:~# ".into())
+        }
         _ => fresh(size, theme),
     };
     let mut seat = Seat { model, millis: 40_000, effects: Vec::new() };
@@ -614,6 +618,7 @@ pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
         "question-restart" => at.asked(question(Risk::Disruptive)),
         "question-quorum" => at.asked(question(Risk::Quorum)),
         "quiz" => at.asked(ConfirmRequest { pace: Pace::Step, ..question(Risk::Quorum) }).types("1"),
+        "drill-shell" => at.checked(true).types("\rhint\retcdctl member list"),
         "drill" => at.checked(true).types("2"),
         "host-details" => at.checked(true).types("kkkk\r"),
         "certificate-details" => at.troubled(4).types("\r"),

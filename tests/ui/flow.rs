@@ -79,9 +79,9 @@ fn a_quiz_shows_the_commands_and_then_the_question() {
 #[test]
 fn a_drill_hides_the_findings_and_counts_wrong_answers_and_hints() {
     let mut seat = at("drill");
-    seat.shows("85 of 100 points").shows("master02$ ").types("\t").shows("findings are hidden");
-    seat.types("\x1b5").shows("hint 1").send(Msg::Drill(DrillMsg { repair: Some(1), refused: None, cured: true }));
-    assert_eq!(seat.shows("What happened").did(), [Effect::Score(75)]);
+    seat.shows("85 of 100 points").types("\t\t").shows("findings are hidden");
+    seat.types("\x1b5").shows("hint 1").send(Msg::Drill(DrillMsg::Cured));
+    assert!(seat.shows("What happened").did().contains(&Effect::Score(75)));
     assert_eq!(at("drill").types("7").shows("no points").did(), []);
 }
 

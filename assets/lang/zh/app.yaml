@@ -79,8 +79,6 @@
 "{address} is not an address; use the format root@10.0.0.11": "{address} 不是有效的地址；格式示例：root@10.0.0.11"
 "Cluster file: {file}": "集群文件：{file}"
 "Copied, and saved in {file}": "已复制，并保存在 {file}"
-"{file} contains a private key, which is never shown": "{file} 含有私钥，不会显示"
-"the editor failed ({why}); set EDITOR to one that is installed": "编辑器运行失败（{why}）；请把 EDITOR 设为已安装的编辑器"
 "banister cannot edit {file}: change `masters:` in a cluster file, then apply it": "banister 无法编辑 {file}：修改集群文件中的 `masters:`，然后应用该文件"
 "{file} has changed since the plan was made: stop, then choose the action again": "{file} 在生成计划后被修改过：先停止任务，再重新选择此操作"
 "Unknown host keys:\n{keys}\nCompare them with the fingerprints on the hosts.\nType yes to trust them and add them to {file}: ": "未知的主机密钥：\n{keys}\n与主机上的指纹核对。\n输入 yes 以信任这些密钥并加入 {file}："

@@ -41,7 +41,7 @@ use crate::{
     },
     inspect::Checked,
     remote::ssh,
-    ui::{Ask, ConnectState, DrillWish, Effect, FrameRate, Model, Msg, Now, Secret, Setup, update, view},
+    ui::{Ask, ConnectState, Effect, FrameRate, Model, Msg, Now, Secret, Setup, update, view},
     watch::LogMsg,
 };
 

@@ -88,7 +88,7 @@ impl Gaps<'_> {
             match (programs.get(program).map(|_| version(programs, program)), right.first()) {
                 (None, _) => self.add(true, tr!("{program} is not installed", program), command.clone()),
                 (Some(None), _) => {
-                    self.add(true, tr!("{program} does not report its version", program), command.clone())
+                    self.add(true, tr!("{program} does not report its version", program), command.clone());
                 }
                 (Some(Some(mine)), Some(theirs)) if !right.contains(&mine) => {
                     let what = tr!(

@@ -69,7 +69,8 @@ impl Case<'_> {
                 .map(|path| Some((path.clone(), self.saved(path)?)))
                 .collect::<Option<Proposal>>(),
         );
-        all.extend(self.alone(self.of_peers().filter(|_| pair.channel == Channel::Signing)));
+        // Without the CA's key, another master's certificate still helps if both masters use the same private key.
+        all.extend(self.alone(self.of_peers().filter(|_| pair.channel == Channel::Signing || keeps_key)));
         all
     }
 

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 
 use super::{
-    bolt,
     database::Database,
     model::{self, Cluster},
     store::Store,

@@ -8,7 +8,6 @@ use crate::{
     practice::{
         balancers,
         kube::{kubelet, process},
-        units::{self, Unit},
         world::World,
     },
     remote::{

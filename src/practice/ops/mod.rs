@@ -19,5 +19,5 @@ mod tree;
 pub(super) mod users;
 
 pub use dispatch::{run, takes, takes_input};
+use done::check_depth;
 pub use done::{Done, complain, sh};
-use done::{check_depth, complain};

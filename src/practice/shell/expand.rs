@@ -29,7 +29,7 @@ pub fn words(cx: &mut Cx<'_>, text: &str) -> Ran<Vec<String>> {
                 let value = value_of(cx, &name)?;
                 let is_assigned = assignment(expanded.trim_start().trim_start_matches("export ")).is_some();
                 expanded += &match quoting {
-                    Quoting::Double => format!("\"{}\"", shell_words::quote(&value)),
+                    Quoting::Double => ["\"", &shell_words::quote(&value), "\""].concat(),
                     _ if is_assigned && expanded.ends_with('=') => shell_words::quote(&value).into_owned(),
                     _ => shell_words::join(value.split_whitespace()),
                 };

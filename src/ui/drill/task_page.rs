@@ -70,7 +70,7 @@ fn add_answer(task: &Task, choice: Move, lines: &mut Lines) {
     if task.wrong.contains(&choice) {
         lines.prose(&tr!("✗ Wrong: {answer}", answer), Tone::Bad);
     } else {
-        lines.prose(&tr!("✓ Right: {answer}", answer), Tone::Good);
+        lines.prose(&tr!("✓ Correct: {answer}", answer), Tone::Good);
     }
     if let Some(mistake) = mistake {
         lines.prose(mistake.get(), Tone::Plain);

@@ -3,15 +3,14 @@
 use std::ops::Range;
 
 use ratatui::{
-    drill,
     layout::Rect,
     text::{Line, Span},
 };
 
-use super::{ask, browser, cluster, plan, result, row, run, start, training};
+use super::{ask, browser, cluster, plan, result, row, run, start};
 use crate::ui::{
     draw::{Lines, Tone, span},
-    frame, layout, menu,
+    drill, frame, layout, menu,
     model::{Field, Model, Page, Stage, Stopping},
     panels, text,
 };

@@ -7,7 +7,6 @@ use crate::ui::{
     menu,
     model::Model,
     steps::StepRow,
-    text,
     training::{Quiz, Walk},
 };
 

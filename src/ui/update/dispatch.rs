@@ -7,7 +7,7 @@ use crate::ui::{
     certificates,
     message::{ConnectState, Effect, Msg},
     model::{Model, Page, Run, SinceCheck, Stage, Stopping},
-    pages, panels, training,
+    pages, panels,
 };
 use crate::{
     cluster::{HostName, Role},

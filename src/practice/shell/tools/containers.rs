@@ -16,7 +16,7 @@ use crate::{
         shell::{
             args::Args,
             context::{Cx, Ran, fail, lines, usage},
-            format::{age, columns, row, time},
+            format::{columns, row, time},
         },
         world::World,
     },
@@ -149,7 +149,7 @@ fn stop(cx: &mut Cx<'_>, container: &Container) {
     match &container.owner {
         Owner::StaticPod(pod) => process::kill(cx.world, &name, |process| process.pod == *pod),
         Owner::Agent => {
-            cx.world.kube.stores.values_mut().for_each(|store| store.end_agents(now, |agent| agent.host == name))
+            cx.world.kube.stores.values_mut().for_each(|store| store.end_agents(now, |agent| agent.host == name));
         }
         Owner::Proxy => {
             if let Some(proxy) = cx.world.kube.containers.get_mut(&name) {

@@ -13,7 +13,7 @@ use crate::{
         ops::Done,
         shell::{
             args::Args,
-            context::{Cx, Ran, lines, unsupported},
+            context::{Cx, Ran, fail, lines, unsupported},
             format::{Row, decimal_size, row},
         },
     },

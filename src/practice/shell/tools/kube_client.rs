@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::{
     cluster::HostName,
-    formats::kubeconfig::{Kubeconfig, Pem, decode},
+    formats::kubeconfig::{self, Kubeconfig, Pem, decode},
     pki::{San, pem_to_der},
     practice::{
         etcd::links,
@@ -61,9 +61,11 @@ impl Client {
         };
         let config = Kubeconfig::parse(&text)
             .map_err(|why| fail(format!("error: error loading config file {path:?}: {why}")))?;
-        let ca = content(cx, config.current_cluster().and_then(|cluster| cluster.ca()))?;
+        let ca = content(cx, config.current_cluster().and_then(kubeconfig::Cluster::ca))?;
         let cert = content(cx, config.client_cert())?;
-        if let Some((cert, key)) = cert.as_ref().zip(content(cx, config.current_user().and_then(|user| user.key()))?) {
+        if let Some((cert, key)) =
+            cert.as_ref().zip(content(cx, config.current_user().and_then(kubeconfig::User::key))?)
+        {
             tls::fits(cert, &key).map_err(|why| fail(format!("error: {why}")))?;
         }
         let server =

@@ -87,7 +87,7 @@ fn extend<'a>(params: &mut CertificateParams, settings: impl Iterator<Item = &'a
     {
         match key.split('.').next() {
             Some("subjectAltName") => {
-                names.extend(value.split(',').filter_map(|name| Some(name.split_once(':')?.1.trim())))
+                names.extend(value.split(',').filter_map(|name| Some(name.split_once(':')?.1.trim())));
             }
             Some("IP" | "DNS") => names.push(value),
             Some("extendedKeyUsage") => params.extended_key_usages = signing::usages(value),

@@ -8,7 +8,7 @@ use crate::{
         ops::Done,
         shell::{
             args::Args,
-            context::{Ran, fail},
+            context::{Ran, fail, lines},
             format::time,
         },
     },
