@@ -148,7 +148,7 @@ fn a_new_endpoint_reaches_all_nodes_before_the_dead_master_leaves() {
         let at = |step: &str| steps.iter().position(|done| done == step).expect(step);
         assert!(at("kubeadm.endpoint") < at("master.remove@master01"), "{steps:?}");
         let said = format!("{:?}", ran.events);
-        assert!(said.contains("not changed: ConfigMap kube-system/cilium-config names 10.10.33.37"));
+        assert!(said.contains("not changed: ConfigMap kube-system/cilium-config refers to 10.10.33.37"));
         assert!(said.contains("not changed: /etc/kubernetes/backup.sh on node01"));
         assert_eq!(naming_the_first(&desk), ["node01:/etc/kubernetes/backup.sh"]);
         for path in copies {

@@ -74,7 +74,8 @@ async fn a_proxy_on_a_master_and_plain_http_are_named() {
 async fn clients_of_a_single_master_are_one_warning() {
     assert_eq!(findings(&TestCluster::new("production"), Code::ApiClientsOneMaster).await, []);
     let of_kubeadm = ["admin.conf (master02, master03)", "kubeadm-config (controlPlaneEndpoint)", "cluster-info"];
-    let of_units = ["only master01", "/root/.kube/config (master02, master03, node01, node02)", "Calico (can-reach)"];
+    let of_units =
+        ["only to master01", "/root/.kube/config (master02, master03, node01, node02)", "Calico (can-reach)"];
     for (scenario, clients) in [("kubespray", of_kubeadm), ("kubeasz", of_units)] {
         let found = findings(&TestCluster::unchanged(scenario), Code::ApiClientsOneMaster).await;
         let [only] = &found[..] else { panic!("{scenario}: {found:#?}") };

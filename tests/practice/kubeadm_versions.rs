@@ -42,7 +42,9 @@ fn an_old_cluster_gets_its_list_of_masters_and_its_annotation() {
         desk.practice.with(|world| {
             let store = world.kube.stores.values_mut().next().unwrap();
             store.objects.get_mut(CONFIG_MAP).unwrap().value["data"]["ClusterStatus"] = json!(STATUS);
-            store.nodes.get_mut("master01").unwrap().annotations.insert(CRI_SOCKET.into(), "/run/cri.sock".into());
+            let node = store.nodes.get_mut("master01").unwrap();
+            node.labels.insert("node-role.kubernetes.io/master".into(), String::new());
+            node.annotations.insert(CRI_SOCKET.into(), "/run/cri.sock".into());
         });
         let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);

@@ -228,7 +228,7 @@ fn what_cannot_be_copied_blocks_until_the_new_master_has_it() {
         (
             |desk| lay_on_all(desk, "/etc/default/kubelet", "KUBELET_EXTRA_ARGS=--provider-id=cloud://NAME\n"),
             "/etc/default/kubelet",
-            "its kubelet has no --provider-id; Write /etc/default/kubelet",
+            "its kubelet has no --provider-id; Create /etc/default/kubelet",
         ),
     ];
     for (prepare, path, words) in cases {

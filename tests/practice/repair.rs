@@ -174,3 +174,12 @@ async fn an_external_etcd_is_restored_while_the_masters_are_stopped() {
     assert_eq!((outage.maps(), outage.voters()), (before, 3));
     assert_eq!(repair(&mut outage).await.ends(Outcome::Done).operations, [""; 0]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_certificate_whose_ca_has_no_key_comes_from_a_master_with_the_same_key() {
+    let mut outage = cluster("etcd-3.4");
+    let path = format!("{PKI}/front-proxy-client.pem");
+    write(&outage, "master02", &path, String::new());
+    repair(&mut outage).await.ends(Outcome::Done);
+    assert_eq!(read(&outage, "master02", &path), read(&outage, "master01", &path));
+}

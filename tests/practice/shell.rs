@@ -49,7 +49,7 @@ fn unsupported_input_says_what_works() {
     for (line, status, says) in [
         ("python3", NOT_FOUND, "`help`"),
         ("kubctl get nodes", NOT_FOUND, "Did you mean `kubectl`"),
-        ("etcdctl lease list", UNSUPPORTED, "member list"),
+        ("etcdctl lease list", UNSUPPORTED, "`help etcdctl`"),
         ("ls --sideways", UNSUPPORTED, "--sideways"),
     ] {
         let exchange = shell.run(line);

@@ -234,7 +234,6 @@
 "check that the restored data fits etcd's quota of {quota}": "检查恢复的数据未超过 etcd 的配额 {quota}"
 "the restored database takes {size} even after defragmentation, so etcd would exceed its quota of {quota} and refuse writes; set --quota-backend-bytes={needed} in {path} on each master, restart any running etcd, then run again": "恢复的数据库在碎片整理后仍有 {size}，etcd 会超出配额 {quota} 并拒绝写入；在每台 master 的 {path} 中设置 --quota-backend-bytes={needed}，重启正在运行的 etcd，然后重新运行"
 "{host}: this is not the restored etcd: {found}; check its --data-dir": "{host}：这不是恢复出的 etcd：{found}；检查它的 --data-dir"
-"{found}; all {keys} keys of the snapshot": "{found}；快照中的 {keys} 个 key 都在"
 "{host}: etcd has {keys} keys, but the snapshot has {wanted}": "{host}：etcd 有 {keys} 个 key，但快照有 {wanted} 个"
 "{found}; its keys could not be counted": "{found}；无法统计 key 的数量"
 "verify the cluster ID, the revision and the keys": "验证集群 ID、revision 和 key"
@@ -272,3 +271,4 @@
 "repeat the check for up to {seconds} s": "反复检查，最多 {seconds} 秒"
 "all components have finished starting": "所有组件均已结束启动过程"
 "not recovered: {left}": "尚未恢复：{left}"
+"{found}; restored all {keys} keys of the snapshot": "{found}；已恢复快照中的全部 {keys} 个键"

@@ -271,7 +271,6 @@
 "Do not add masters. Back up the data directories, find the member whose data differs, and replace it. Then run `etcdctl alarm disarm`.": "不要添加 master。备份各成员的数据目录，找出数据不一致的成员并替换它，然后执行 `etcdctl alarm disarm`。"
 "Look up the alarm in etcd's documentation and fix the cause. Run `etcdctl alarm disarm` only if `etcdctl alarm list` shows no CORRUPT: it clears all alarms.": "查阅 etcd 文档并修复原因。`etcdctl alarm disarm` 会解除所有告警，先用 `etcdctl alarm list` 确认没有 CORRUPT，再执行。"
 "alarm {kind} is active": "告警 {kind} 已触发"
-"While an alarm is active, etcd refuses writes, or its data may be corrupt. A new member would copy this data.": "告警期间，etcd 拒绝写入，或其数据可能已损坏。新成员会复制这些数据。"
 "the members run different versions: {list}": "各成员运行的版本不同：{list}"
 "An upgrade is probably unfinished. Do not add masters during an upgrade.": "升级可能尚未完成。升级期间不要添加 master。"
 "Upgrade all masters to the same version first, one at a time.": "先逐台把所有 master 升级到同一版本。"
@@ -1004,3 +1003,4 @@
 "admin.conf has no permissions, because the ClusterRoleBinding kubeadm:cluster-admins is missing or was changed": "ClusterRoleBinding kubeadm:cluster-admins 缺失或被修改，admin.conf 因此没有权限"
 "The cluster may be healthy, but kubectl and banister cannot read or change it with this file.": "集群可能是正常的，但 kubectl 和 banister 无法用该文件读取或修改集群。"
 "Run `kubectl --kubeconfig {path} create clusterrolebinding kubeadm:cluster-admins --clusterrole cluster-admin --group kubeadm:cluster-admins` on this host. This gives every copy of admin.conf full access again.": "在该主机上执行 `kubectl --kubeconfig {path} create clusterrolebinding kubeadm:cluster-admins --clusterrole cluster-admin --group kubeadm:cluster-admins`。这会让 admin.conf 的所有副本重新获得完整权限。"
+"While an alarm is active, etcd refuses writes, so nothing in the cluster can be changed.": "告警期间，etcd 拒绝写入，集群中的任何内容都无法修改。"

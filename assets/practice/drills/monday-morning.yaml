@@ -6,7 +6,8 @@ title:
 story:
   en: >-
     kubectl fails on every master, but the applications still run. The cluster has not been changed for over a year.
-  zh: "每台 master 上的 kubectl 都报错，但应用仍在运行。集群已经一年多没有改动过。"
+    You are done when no component uses an expired certificate.
+  zh: "每台 master 上的 kubectl 都报错，但应用仍在运行。集群已经一年多没有改动过。所有组件都不再使用过期证书，才算完成。"
 teaches:
   en: "kubeadm's certificates expire together after one year. Renew all files first, then restart."
   zh: "kubeadm 的证书在一年后同时过期。先更新所有文件，再重启。"
@@ -51,8 +52,8 @@ repairs:
     script: |
       master01$ kubeadm certs renew etcd-server; kubeadm certs renew etcd-peer
   - text:
-      en: "Renew all certificates on masters and workers, then restart"
-      zh: "更新 master 和 worker 上的所有证书，然后重启"
+      en: "Renew all certificates, including those of the kubelets, then restart"
+      zh: "续期所有证书（包括 kubelet 的证书），然后重启"
     script: |
       master01$ kubeadm certs renew all
       master01$ kubeadm kubeconfig user --org system:nodes --client-name system:node:master01 > /etc/kubernetes/kubelet.conf
@@ -66,10 +67,6 @@ repairs:
       master02$ rm /var/lib/kubelet/pki/kubelet-client*; systemctl restart kubelet
       master03$ crictl stop $(crictl ps -aq)
       master03$ rm /var/lib/kubelet/pki/kubelet-client*; systemctl restart kubelet
-      node01$ ssh master01 kubeadm kubeconfig user --org system:nodes --client-name system:node:node01 > /etc/kubernetes/kubelet.conf
-      node01$ rm /var/lib/kubelet/pki/kubelet-client*; systemctl restart kubelet
-      node02$ ssh master01 kubeadm kubeconfig user --org system:nodes --client-name system:node:node02 > /etc/kubernetes/kubelet.conf
-      node02$ rm /var/lib/kubelet/pki/kubelet-client*; systemctl restart kubelet
 hints:
   - en: "Which parts of a cluster fail on all hosts on the same day?"
     zh: "集群的哪些部分会在同一天、在所有主机上失效？"

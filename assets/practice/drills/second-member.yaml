@@ -1,6 +1,5 @@
 level: 3
 scenario: etcd-3.3
-kubeadm: {}
 title:
   en: "Two members added at once"
   zh: "一次添加了两个成员"

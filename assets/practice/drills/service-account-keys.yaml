@@ -14,6 +14,7 @@ teaches:
   zh: "比较所有 master 共用文件的指纹，例如 service account 密钥。"
 faults: [{ fault: service-account-keys, host: master02 }]
 setup: |
+  master02$ sleep 30
   master02$ docker restart $(docker ps -qf name=k8s_kube-)
 sign: { shows: compared, row: token check key, host: master02 }
 also: [{ shows: compared, row: token signing key, host: master02 }, { shows: log, host: master02, of: kube-apiserver, says: invalid bearer token }]

@@ -1,6 +1,7 @@
 level: 3
 scenario: etcd-3.4
-kubeadm: {}
+kubeadm:
+  replace: { etcd.join@: kubeadm.etcd@ }
 title:
   en: "A join does not finish"
   zh: "加入一直未完成"

@@ -1,6 +1,9 @@
 level: 2
 scenario: etcd-3.4
-kubeadm: {}
+kubeadm:
+  replace:
+    only at the reboot: as soon as the file was saved
+    到重启时才生效: 在保存后立即生效
 title:
   en: "One voter fewer after a reboot"
   zh: "重启后少了一个 voter"

@@ -132,6 +132,9 @@ kubernetes:
       - { path: /etc/kubernetes/pki/ca.crt, pki: ca.pem }
       - { path: /etc/kubernetes/manifests }
   master:
+    marks:
+      labels: { node-role.kubernetes.io/control-plane: "" }
+      taint: node-role.kubernetes.io/control-plane
     files:
       - { path: /etc/kubernetes/pki/ca.key, mode: "0600", pki: ca-key.pem }
       - { path: /etc/kubernetes/pki/apiserver.crt, pki: apiserver.pem }

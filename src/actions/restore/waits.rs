@@ -58,7 +58,7 @@ impl RestoredRuns {
             observer.remote.on(host).lossy_text(&self.count).await?.and_then(|text| text.trim().parse::<i64>().ok());
         match (wanted, observer.etcd.own_count(host, self.record.revision).await) {
             (Some(wanted), Ok(keys)) if keys == wanted => {
-                Ok(Ok(tr!("{found}; all {keys} keys of the snapshot", found, keys)))
+                Ok(Ok(tr!("{found}; restored all {keys} keys of the snapshot", found, keys)))
             }
             (Some(wanted), Ok(keys)) => {
                 fail(tr!("{host}: etcd has {keys} keys, but the snapshot has {wanted}", host, keys, wanted))

@@ -110,6 +110,8 @@ impl Engine {
         } else if changed == 0 {
             tr!("nothing to do: the only step was already done"
                 | "nothing to do: all {n} steps were already done" % steps.len())
+        } else if changed == steps.len() {
+            tr!("{changed} of {steps} steps ran", changed, steps = steps.len())
         } else {
             tr!("{changed} of {steps} steps ran, the others were already done", changed, steps = steps.len())
         };

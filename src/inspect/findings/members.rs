@@ -343,10 +343,7 @@ fn check_alarms(view: &View<'_>, etcd: &Membership) {
             .block(
                 Code::EtcdAlarm,
                 tr!("alarm {kind} is active", kind = clean::line(&alarm.kind)),
-                trs!(
-                    "While an alarm is active, etcd refuses writes, or its data may be corrupt. A new member would \
-                 copy this data."
-                ),
+                trs!("While an alarm is active, etcd refuses writes, so nothing in the cluster can be changed."),
                 fix,
             );
     }

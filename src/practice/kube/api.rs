@@ -18,10 +18,10 @@ const MASTERS: [&str; 2] = ["system:masters", "kubeadm:cluster-admins"];
 
 /// Checks of health that always pass.
 const CHECKS: [&str; 5] = [
-    "poststarthook/start-kube-apiserver-admission-initializer",
+    "poststarthook/start-apiextensions-informers",
     "poststarthook/generic-apiserver-start-informers",
     "poststarthook/rbac/bootstrap-roles",
-    "poststarthook/ca-registration",
+    "poststarthook/bootstrap-controller",
     "autoregister-completion",
 ];
 

@@ -47,7 +47,7 @@ fn creates(phase: JoinPhase, path: &Path) -> bool {
 }
 
 /// Minor version of the host's kubeadm.
-fn minor(host: &Host) -> u16 {
+pub(super) fn minor(host: &Host) -> u16 {
     let version =
         says(&host.files.read(&host.program(PROGRAM).unwrap_or_default()).unwrap_or_default()).unwrap_or_default();
     Version::parse(&version).map_or(0, |version| version.1)

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use serde_json::Value;
 
+use super::process::klog;
 use super::{
     calico, docker, endpoint, layout,
     process::{Phase, Process},
@@ -94,7 +95,8 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str, progr
     let since = world.clock.now();
     let Some(host) = world.hosts.get_mut(name) else { return Ok(()) };
     let (args, _) = command_line(host, text);
-    let fatal = |why: String| Exit::new(255, vec![format!("F1125 10:00:00.000000       1 server.go:269] {why}")]);
+    let header = klog(host, 'F', "server.go:269]");
+    let fatal = |why: String| Exit::new(255, vec![format!("{header} {why}")]);
     let config = flag(&args, "config").and_then(|path| host.files.text(path));
     let settings: Value = config.as_deref().and_then(|text| serde_yaml::from_str(text).ok()).unwrap_or_default();
     let kubeconfig = flag(&args, "kubeconfig").map(PathBuf::from);
@@ -121,7 +123,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str, progr
     let version = layout::says(&host.files.read(program.as_ref()).unwrap_or_default()).unwrap_or_default();
     let has_certificate = settings["tlsCertFile"].is_string();
     create_files(&mut host.files, has_certificate);
-    let line = format!("I1125 10:00:00.000000       1 kubelet_node_status.go:71] Attempting to register node {node}");
+    let line = klog(host, 'I', &format!("kubelet_node_status.go:71] Attempting to register node {node}"));
     host.log(unit, line);
     let manifests = flag(&args, "pod-manifest-path").or_else(|| settings["staticPodPath"].as_str());
     let manifests = manifests.filter(|dir| host.role != Role::Worker || !host.files.children(dir.as_ref()).is_empty());
@@ -212,7 +214,7 @@ pub fn read_manifests(world: &mut World, name: &HostName, now: Duration) {
             Some((pod, manifest)) => drop(wanted.insert(pod, manifest)),
             None => host.log(
                 &kubelet.unit,
-                format!("E1125 10:00:00.000000       1 file.go:187] Can't process manifest file {:?}: couldn't parse as pod, please check config file", path.display().to_string()),
+                klog(host, 'E', &format!("file.go:187] Can't process manifest file {:?}: couldn't parse as pod, please check config file", path.display().to_string())),
             ),
         }
     }

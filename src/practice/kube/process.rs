@@ -6,6 +6,7 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
+use super::kubeadm;
 use super::{
     apiserver::{Apiserver, READS_AGAIN, read_optional},
     docker, proxy,
@@ -365,10 +366,14 @@ fn fail(world: &mut World, at: usize, now: Duration, why: &str) {
     let unit = world.kube.kubelets.get(&process.host).map_or("kubelet", |k| k.unit.as_str());
     if let Some(host) = world.hosts.get_mut(&process.host) {
         let line = format!(
-            "E1125 10:00:00.000000       1 pod_workers.go:191] Error syncing pod {pod}_kube-system, skipping: failed to \"StartContainer\" for \"{program}\" with CrashLoopBackOff: \"back-off restarting failed container={program} pod={pod}_kube-system\"; its last line: Error: {why}"
+            "pod_workers.go:191] Error syncing pod {pod}_kube-system, skipping: failed to \"StartContainer\" for \"{program}\" with CrashLoopBackOff: \"back-off restarting failed container={program} pod={pod}_kube-system\"; its last line: Error: {why}"
         );
-        host.log(unit, line);
-        log(host, program, 'F', &format!("server.go:210] Error: {why}"));
+        host.log(unit, klog(host, 'E', &line));
+        if kubeadm::minor(host) >= 24 && program != "etcd" {
+            log(host, program, 'E', &format!("run.go:72] \"command failed\" err={why:?}"));
+        } else {
+            log(host, program, 'F', &format!("server.go:210] Error: {why}"));
+        }
     }
 }
 

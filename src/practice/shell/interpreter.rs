@@ -10,6 +10,8 @@ use super::{
 use crate::{lang::closest, practice::ops::Done};
 
 const REDIRECTIONS: [&str; 6] = [" 2>&1", " 2>", "&>", ">>", ">", "<"];
+/// Names that stand for a program with one flag.
+const ALIASES: [(&str, &str, &str); 3] = [("egrep", "grep", "-E"), ("fgrep", "grep", "-F"), ("ll", "ls", "-l")];
 /// The limit for the commands of one line, which also ends a recursion.
 const MOST_COMMANDS: usize = 100;
 
@@ -113,6 +115,9 @@ pub fn command(cx: &mut Cx<'_>, words: &[String]) -> Done {
 fn call(cx: &mut Cx<'_>, name: &str, arguments: &[String]) -> Ran {
     count_command(cx)?;
     let name = name.rsplit_once("bin/").map_or(name, |(_, program)| program);
+    if let Some((_, program, flag)) = ALIASES.iter().find(|(alias, ..)| *alias == name) {
+        return call(cx, program, &[&[(*flag).to_owned()], arguments].concat());
+    }
     let tool = tools::find(cx, name).ok_or_else(|| not_found(cx, name))?;
     if arguments.last().is_some_and(|last| last == "--help") {
         return Ok(lines(tool.forms()));
@@ -121,15 +126,14 @@ fn call(cx: &mut Cx<'_>, name: &str, arguments: &[String]) -> Ran {
     cx.world.settle();
     ran.map_err(|mut failure| {
         if failure.status == UNSUPPORTED {
-            failure.stderr += &(tr!("These forms work:") + "\n");
-            failure.stderr.extend(tool.forms().map(|form| format!("  {form}\n")));
+            failure.stderr += &(tr!("`help {name}` lists the forms that work.", name) + "\n");
         }
         failure
     })
 }
 
 fn not_found(cx: &Cx<'_>, name: &str) -> Done {
-    let advice = match closest(name, tools::names(cx)) {
+    let advice = match closest(name, tools::names(cx)).filter(|_| name.len() > 3) {
         _ if name == "banister" => tr!("The actions of banister are on the Cluster page. Press Tab to open it."),
         Some(similar) => tr!("Did you mean `{similar}`? Type `help` for the commands that work on this host.", similar),
         None => tr!("This is a simulated host. Type `help` for the commands that work on it."),

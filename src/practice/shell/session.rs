@@ -104,6 +104,7 @@ impl Shell {
     fn exchange(&mut self, command: &str, work: impl FnOnce(&mut Cx<'_>) -> Done) -> Exchange {
         let prompt = self.prompt();
         let (done, harms) = self.practice.with(|world| {
+            consequences::follow(world);
             let before = Outlook::of(world);
             let mut cx = Cx::new(world, &mut self.terminal);
             let mut done = if is_up(&cx) { work(&mut cx) } else { Done::failed(255, "") };

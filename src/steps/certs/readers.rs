@@ -1,7 +1,10 @@
 //! Finds the processes that still use old certificates: they read them only at their start, and are older than the files.
 //! It does not matter which program has renewed the files.
 
-use super::{hosts::stat_renewed, self_signed::is_made_by_kubelet};
+use super::{
+    hosts::{is_outage, now, stat_renewed},
+    self_signed::is_made_by_kubelet,
+};
 use crate::{
     inspect::{Component, HostSeen, certificates_of, is_rotated},
     remote::{Reader, script::processes::Program},
@@ -64,4 +67,16 @@ pub(super) async fn is_stale(
     // kubelet knows the certificates that it has written itself.
     let mut foreign = files.iter().filter(|(file, is_renewed)| *is_renewed || !is_rotated(&file.path));
     Ok(foreign.any(|(file, _)| is_older(seen, component, file)))
+}
+
+/// Whether this is still the apiserver that has connected to the kubelets with an expired certificate. It reloads the file,
+/// but keeps those connections. After an outage, the restarts of the kubelets close them.
+pub(super) fn keeps_expired_connections(cx: &Ctx, node: &Node, component: &Component) -> bool {
+    let Some((before, file)) = cx.observed.host(&node.name).zip(component.file("kubelet-client-certificate")) else {
+        return false;
+    };
+    let identity = |one: &Component| one.process.as_ref().map(|process| (process.pid, process.start));
+    !is_outage(cx)
+        && before.components.running().any(|old| identity(old) == identity(component))
+        && before.readable_certificates().any(|(path, cert)| *path == file && cert.not_after < now())
 }

@@ -9,7 +9,7 @@ use super::{
     holders::{self, Holding},
     hosts::{DueWithin, is_outage, now, read_hosts},
     reach::Before,
-    readers::{is_older, is_stale},
+    readers::{is_older, is_stale, keeps_expired_connections},
     self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
 };
 use crate::{
@@ -144,6 +144,7 @@ async fn find_stale(
             for component in seen.components.running().filter(|c| c.program == *program) {
                 checks.push(async move {
                     let is_old = component.loopback_days(&seen.facts, now()).is_some_and(|left| left < days)
+                        || keeps_expired_connections(cx, node, component)
                         || is_stale(cx, remote, node, seen, component).await?;
                     Result::<_>::Ok(if is_old { faults::restartable(cx, node, component) } else { None })
                 });

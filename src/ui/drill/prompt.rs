@@ -22,6 +22,8 @@ const PAGE: usize = 10;
 pub struct Editor {
     pub document: Document,
     pub area: TextArea<'static>,
+    /// What was typed since Esc, so that the habit of `:wq` works and does not end up in the file.
+    pub command: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -59,7 +61,11 @@ impl Prompt {
     /// Continues after a command, in the editor if it has opened a file.
     pub fn resume(&mut self, lead: String, document: Option<Document>) {
         self.lead = lead;
-        self.editor = document.map(|document| Editor { area: TextArea::from(document.text.split('\n')), document });
+        self.editor = document.map(|document| Editor {
+            area: TextArea::from(document.text.split('\n')),
+            document,
+            command: None,
+        });
     }
 
     pub fn complete(&mut self, completion: &Completion) {
@@ -177,10 +183,21 @@ fn submit(task: &mut Task) -> Option<DrillWish> {
 }
 
 fn edit(prompt: &mut Prompt, key: &KeyEvent) -> Option<DrillWish> {
-    let area = &mut prompt.editor.as_mut()?.area;
-    match (key.code, control(key)) {
+    let Editor { area, command, .. } = prompt.editor.as_mut()?;
+    let shortcut = match (command.take().as_deref(), key.code, keys::typed(key)) {
+        (Some(":wq" | ":wq!" | ":w" | ":x"), KeyCode::Enter, _) => Some('s'),
+        (Some(":q" | ":q!"), KeyCode::Enter, _) => Some('c'),
+        (Some(typed), _, Some(c)) if c == ':' || !typed.is_empty() => {
+            *command = Some(format!("{typed}{c}"));
+            return None;
+        }
+        (Some(typed), ..) if !typed.is_empty() => return None,
+        _ => control(key),
+    };
+    match (key.code, shortcut) {
+        (KeyCode::Esc, _) => *command = Some(String::new()),
         (_, Some('s' | 'x' | 'o')) => {
-            let Editor { document, area } = prompt.editor.take()?;
+            let Editor { document, area, .. } = prompt.editor.take()?;
             return Some(DrillWish::Save(Document { text: area.lines().join("\n"), ..document }));
         }
         (_, Some('c')) => prompt.editor = None,

@@ -28,9 +28,10 @@ pub fn fill(model: &Model, sheet: &mut Sheet<'_>) {
     sheet.selected = 0..sheet.count();
 }
 
-fn fill_editor(Editor { document, area }: &Editor, sheet: &mut Sheet<'_>) {
+fn fill_editor(Editor { document, area, command }: &Editor, sheet: &mut Sheet<'_>) {
     sheet.entitle(&clean::line(&format!("{}:{}", document.host, document.path.display())), Tone::Active);
-    sheet.label = span(trs!("This editor has no modes: just type."), Tone::Dim);
+    let command = command.clone().filter(|typed| !typed.is_empty());
+    sheet.label = span(command.unwrap_or_else(|| tr!("This editor has no modes: just type.")), Tone::Dim);
     let cursor = area.cursor();
     for (at, line) in area.lines().iter().enumerate() {
         let line = clean::line(&line.replace('\t', " ")) + " ";

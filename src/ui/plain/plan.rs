@@ -11,7 +11,7 @@ use crate::{
     remote::clean,
     ui::{
         steps::{Diff, Prepared},
-        text,
+        text, usage,
     },
 };
 
@@ -26,6 +26,7 @@ pub fn plan(id: &StepId, title: &str, plan: &PlanView) -> Vec<String> {
     }
     lines.extend(view.quorum.iter().flat_map(quorum_lines));
     lines.extend(view.notes.iter().map(|n| tr!("note: {note}", note = n)));
+    lines.extend(view.usage.iter().flat_map(usage::lines));
     if view.actions.is_empty() {
         lines.push(trs!("--- no actions").to_owned());
     }

@@ -95,8 +95,12 @@ fn run_action(model: &mut Model, action: Action) {
     if action.lines(1).is_some() {
         return scroll(model, action);
     }
-    model.said = None;
+    let was_warned = model.said.take().is_some();
+    let is_solving = model.training.drill.as_ref().is_some_and(|task| task.ended.is_none() && !task.log.is_empty());
     match action {
+        Action::Quit if is_solving && !was_warned && model.stage != Stage::Run => {
+            model.say(trs!("The drill is not solved yet. Press q again to abandon it."));
+        }
         Action::Quit => quit(model),
         Action::Back if model.run.stopping == Stopping::Asked => model.run.stopping = Stopping::No,
         // No other key closes the stop prompt, because a `y` that follows would approve the step behind it.

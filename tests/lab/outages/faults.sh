@@ -146,6 +146,11 @@ cause() {
     delete-database) behind_etcd rm "$data/member/snap/db" && echo 'data.* is damaged' ;;
     delete-binding) k delete clusterrolebinding "$2" >&2 && echo "$2" ;;
     break-checkpoint) echo '{"policy' >"$2" && systemctl restart kubelet && sleep 6 && echo "${2##*/}" ;;
+    removed-flag)
+      cp -p --parents "$2" "$STATE/copy"
+      sed -i 's/ARGS="/&--network-plugin=cni /' "$2"
+      systemctl restart kubelet && sleep 6 && echo network-plugin
+      ;;
     disable-cri)
       cp -p --parents "$2" "$STATE/copy"
       sed -i '/^version/a disabled_plugins = ["io.containerd.grpc.v1.cri"]' "$2"

@@ -14,11 +14,11 @@ const PROFILE: &str = "exec 2>&1; cd /root; export KUBECONFIG=/etc/kubernetes/ad
     ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt \
     ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key";
 
-/// Whatever contains a digit, with its unit, and the names of days and months.
+/// Whatever contains a digit, with its unit; distinguished names; and the names of days and months.
 static VALUE: LazyLock<Regex> = LazyLock::new(|| {
     let calendar = "Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec";
     let number = r"(?:[\w.:+-]*\d[\w.:+-]*|About an?|Less than a)(?: (?:[kMG]?B|(?:second|minute|hour|day|week|month|year)s?)\b)?";
-    Regex::new(&format!(r"(?:(?:{number}|\b(?:{calendar})\b)\s*)+")).unwrap()
+    Regex::new(&format!(r"(?:(?:\b(?:C|CN|O) = .*|{number}|\b(?:{calendar})\b)\s*)+")).unwrap()
 });
 
 /// The lines without their values and their padding.

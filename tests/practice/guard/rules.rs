@@ -176,7 +176,7 @@ fn rule_2_a_voter_restarts_only_if_the_question_says_so_and_quorum_holds() {
         assert_eq!(run(&desk, announced).await.outcome, Outcome::Done);
         desk.practice.with(|world| world.power(&host("master03"), Power::Down));
         desk.rest().await;
-        assert_refused(&desk, "etcd would have no quorum while master02 stops", announced).await;
+        assert_refused(&desk, "etcd would have no quorum while master02 is stopped", announced).await;
     });
 }
 

@@ -49,7 +49,9 @@ pub fn list(cx: &Cx<'_>, client: &Client, args: &Args<'_>) -> Ran {
         members.push(json!({ "ID": id, "name": name, "peerURLs": peer_urls, "clientURLs": client_urls }));
     }
     let head = format!("ID, STATUS, NAME, PEER ADDRS, CLIENT ADDRS{}", if has_learners { ", IS LEARNER" } else { "" });
-    let json = json!({ "header": { "cluster_id": cluster.id, "raft_term": cluster.term }, "members": members });
+    let header =
+        json!({ "cluster_id": cluster.id, "member_id": client.any(cx, false)?.member, "raft_term": cluster.term });
+    let json = json!({ "header": header, "members": members });
     Ok(print(args, &head, &rows, &json))
 }
 
@@ -128,6 +130,28 @@ pub fn health(cx: &Cx<'_>, client: &Client, args: &Args<'_>) -> Done {
         lines(healthy)
     };
     with_errors(done, &errors)
+}
+
+pub fn hashes(cx: &Cx<'_>, client: &Client, args: &Args<'_>) -> Done {
+    let has_revision = version(cx) >= Version(3, 6, 0);
+    let mut rows = Vec::new();
+    let mut entries = Vec::new();
+    let mut errors = Vec::new();
+    for endpoint in &client.endpoints {
+        match client.dial(cx, endpoint) {
+            Ok(process) => {
+                let Cluster { store, diverged, .. } = &cx.world.etcd.clusters[&process.cluster];
+                let hash = store.hash(store.revision) ^ if diverged.contains(&process.member) { u32::MAX } else { 0 };
+                rows.push(if has_revision { row![endpoint, hash, store.revision] } else { row![endpoint, hash] });
+                entries.push(json!({ "Endpoint": endpoint, "HashKV": { "hash": hash } }));
+            }
+            Err(logged) => {
+                errors.extend([logged, format!("Failed to get the hash of endpoint {endpoint} ({TIMEOUT})")])
+            }
+        }
+    }
+    let head = if has_revision { "ENDPOINT, HASH, HASH REVISION" } else { "ENDPOINT, HASH" };
+    with_errors(print(args, head, &rows, &entries.into()), &errors)
 }
 
 fn with_errors(done: Done, errors: &[String]) -> Done {

@@ -25,14 +25,14 @@ use crate::{
 };
 
 const FLAGS: &str = "--endpoints= --cacert= --cert= --key= -w|--write-out= --cluster --command-timeout= --dial-timeout= \
-    --peer-urls= --learner --prefix --keys-only --limit= --physical --data-dir= --name= --initial-cluster= \
+    --peer-urls= --learner --prefix --keys-only --limit= --consistency= --physical --data-dir= --name= --initial-cluster= \
     --initial-advertise-peer-urls= --initial-cluster-token= --skip-hash-check --bump-revision= --mark-compacted";
 
 pub const TOOLS: &[Tool] = &[
     Tool::new(
         "etcdctl",
         "[--endpoints URL,...] [--cacert FILE --cert FILE --key FILE] [-w table|json] ...
-         endpoint health|status [--cluster]
+         endpoint health|status|hashkv [--cluster]
          member list
          member add NAME --peer-urls URL [--learner]
          member remove|promote|update ID
@@ -74,6 +74,7 @@ fn online(cx: &mut Cx<'_>, client: &Client, args: &Args<'_>) -> Ran {
     match args.operands[..] {
         ["endpoint", "health"] => Ok(etcd_members::health(cx, client, args)),
         ["endpoint", "status"] => Ok(etcd_members::status(cx, client, args)),
+        ["endpoint", "hashkv"] => Ok(etcd_members::hashes(cx, client, args)),
         ["member", "list"] => etcd_members::list(cx, client, args),
         ["member", "add", name] => etcd_members::add(cx, client, name, args),
         ["member", "remove" | "promote" | "update"] => Err(error("member ID is not provided")),
@@ -90,7 +91,10 @@ fn online(cx: &mut Cx<'_>, client: &Client, args: &Args<'_>) -> Ran {
         ["compact" | "compaction", revision] => compact(client.through_leader(cx)?.0, revision),
         ["defrag"] => Done::of_all(client.endpoints.iter().map(|endpoint| defragment(cx, client, endpoint))),
         ["snapshot", "save", file] => etcd_snapshots::save(cx, client, file),
-        ["get", key] => get(client.through_leader(cx)?.0, key, args),
+        ["get", key] => {
+            let process = client.any(cx, args.value("--consistency") != Some("s"))?;
+            get(&cx.world.etcd.clusters[&process.cluster], key, args)
+        }
         ["put", key, value] => {
             let (cluster, _) = client.through_leader(cx)?;
             if !cluster.alarms.is_empty() {

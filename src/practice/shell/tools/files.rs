@@ -21,8 +21,8 @@ use crate::{
 };
 
 pub const TOOLS: &[Tool] = &[
-    Tool::new("vi|vim|nano|edit", "FILE", "", |cx, args| open(cx, args.some()?[0])),
-    Tool::new("cp", "[-a] [-r] [-p] SOURCE... TARGET", "-a -r|-R -p -f", cp),
+    Tool::new("vi|vim|nano|edit", "FILE", "", |cx, args| open(cx, args.some()?[args.operands.len() - 1])),
+    Tool::new("cp", "[-a] [-r] [-p] SOURCE... TARGET", "-a -r|-R -p -f -i", cp),
     Tool::new("mv", "SOURCE... TARGET", "-f", mv),
     Tool::new("rm", "[-r] [-f] PATH...", "-r|-R -f", rm),
     Tool::new("mkdir", "[-p] DIRECTORY...", "-p", mkdir),

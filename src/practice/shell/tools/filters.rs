@@ -1,6 +1,8 @@
 //! Commands that print, shorten or compare text.
 
-use similar::TextDiff;
+use std::ops::Range;
+
+use similar::{DiffOp, DiffTag, TextDiff};
 
 use super::Tool;
 use crate::{
@@ -101,8 +103,29 @@ fn diff(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     let [left, right] = args.operands[..] else { return Err(usage()) };
     let old = cx.text("diff", left)?;
     let new = cx.text("diff", right)?;
-    let text = TextDiff::from_lines(&old, &new).unified_diff().header(left, right).to_string();
-    Ok(Done { status: (old != new).into(), ..Done::out(text) })
+    let diff = TextDiff::from_lines(&old, &new);
+    let status = (old != new).into();
+    if args.has("-u") {
+        return Ok(Done { status, ..Done::out(diff.unified_diff().header(left, right).to_string()) });
+    }
+    let numbers = |range: &Range<usize>| match range.len() {
+        0 | 1 => range.end.to_string(),
+        _ => format!("{},{}", range.start + 1, range.end),
+    };
+    let mut all = Vec::new();
+    for (tag, removed, added) in diff.ops().iter().map(DiffOp::as_tag_tuple) {
+        let letter = match tag {
+            DiffTag::Equal => continue,
+            DiffTag::Delete => 'd',
+            DiffTag::Insert => 'a',
+            DiffTag::Replace => 'c',
+        };
+        all.push(format!("{}{letter}{}", numbers(&removed), numbers(&added)));
+        all.extend(old.lines().take(removed.end).skip(removed.start).map(|line| format!("< {line}")));
+        all.extend((tag == DiffTag::Replace).then(|| "---".to_owned()));
+        all.extend(new.lines().take(added.end).skip(added.start).map(|line| format!("> {line}")));
+    }
+    Ok(Done { status, ..lines(all) })
 }
 
 fn sha256sum(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {

@@ -57,8 +57,12 @@ fn kubectl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
             )
         }
         ["logs", name] => {
-            let pod = select(cx, client, Resource::Pod, &[name], args)?.remove(0);
-            container_of(cx, &pod).ok_or_else(no_container)?.last_lines(args)
+            let pods = select(cx, client, Resource::Pod, &[], args)?;
+            let pod = pods.iter().find(|pod| field(pod, "/metadata/name") == *name).ok_or_else(|| {
+                let place = namespace(args);
+                fail(format!("error: error from server (NotFound): pods {name:?} not found in namespace {place:?}"))
+            })?;
+            container_of(cx, pod).ok_or_else(no_container)?.last_lines(args)
         }
         ["exec", name, command @ ..] if name.starts_with("etcd") && matches!(command, ["etcdctl" | "etcdutl", ..]) => {
             let pod = select(cx, client, Resource::Pod, &[name], args)?.remove(0);
@@ -80,7 +84,8 @@ fn kubectl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
                 Some((key, value)) => (key, Some(value)),
                 None => (label.strip_suffix('-').ok_or_else(usage)?, None),
             };
-            patch_node(cx, client, node, "label", &json!({ "metadata": { "labels": { key: value } } }))
+            let verb = if value.is_some() { "label" } else { "unlabel" };
+            patch_node(cx, client, node, verb, &json!({ "metadata": { "labels": { key: value } } }))
         }
         _ => Err(usage()),
     }
@@ -102,7 +107,10 @@ fn create(cx: &mut Cx<'_>, client: &Client, resource: Resource, name: &str, args
     let data: Map<_, _> = literals.map(|(key, value)| (key.to_owned(), encode(value).into())).collect();
     let kind = if is_secret { "Secret" } else { "ConfigMap" };
     let object = json!({ "apiVersion": "v1", "data": data, "kind": kind, "metadata": { "name": name } });
-    client.send(cx, "POST", &resource.url(namespace(args)), &object)?;
+    client.send(cx, "POST", &resource.url(namespace(args)), &object).map_err(|failure| {
+        let why = failure.stderr.split_once(": ").map_or("", |(_, why)| why.trim_end());
+        fail(format!("error: failed to create {}: {why}", resource.singular()))
+    })?;
     Ok(lines([format!("{}/{name} created", resource.singular())]))
 }
 
@@ -121,6 +129,10 @@ fn delete(cx: &mut Cx<'_>, client: &Client, resource: Resource, names: &[&str], 
                 &Value::Null,
             )?;
         }
-        Ok(lines([format!("{} {name:?} deleted", resource.singular())]))
+        let place = match field(item, "/metadata/namespace") {
+            "" => String::new(),
+            namespace => format!(" from {namespace} namespace"),
+        };
+        Ok(lines([format!("{} {name:?} deleted{place}", resource.singular())]))
     }))
 }

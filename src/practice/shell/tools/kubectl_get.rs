@@ -86,6 +86,9 @@ pub fn select(
         for item in items.iter_mut().filter(|_| resource != Resource::Node) {
             item["metadata"]["namespace"] = namespace.as_str().into();
         }
+        for metadata in items.iter_mut().filter_map(|item| item["metadata"].as_object_mut()) {
+            metadata.retain(|key, _| key != "managedFields");
+        }
         all.extend(items);
     }
     let terms = |flag| args.values(flag).flat_map(|selector: &str| selector.split(','));
@@ -250,7 +253,8 @@ pub fn describe(cx: &Cx<'_>, resource: Resource, item: &Value) -> Ran {
         }
         Resource::Pod => {
             all.push(fact("Namespace:", field(item, "/metadata/namespace")));
-            all.push(fact("Node:", field(item, "/spec/nodeName")));
+            let node = field(item, "/spec/nodeName");
+            all.extend(host_of(cx, node).map(|host| fact("Node:", &format!("{node}/{}", host.address))));
             let spec = &item["spec"]["containers"][0];
             all.extend([
                 "Containers:".into(),

@@ -42,7 +42,14 @@ fn openssl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
             return Done::of_all(files.iter().map(|file| verify(cx, file, args)));
         }
         ["req"] => request(cx, args)?,
-        ["x509"] if args.has("-CA") => sign(cx, args)?,
+        ["x509"] if args.has("-CA") => {
+            let pem = sign(cx, args)?;
+            if args.has("-req") {
+                let subject = x509_text::name(&CertInfo::from_pem(pem.as_bytes()).map_err(fail)?.subject);
+                done.stderr = format!("Certificate request self-signature ok\nsubject={subject}\n");
+            }
+            pem
+        }
         ["x509"] => {
             let cert = certificate(cx, args.value("-in").unwrap_or("-"))?;
             done = x509_text::print(&cert, cx.now(), args)?;
