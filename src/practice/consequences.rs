@@ -72,10 +72,12 @@ impl Outlook {
     }
 
     pub fn harms_since(&self, before: &Self) -> BTreeSet<Harm> {
-        let has_quorum = before.keeps_quorum && self.keeps_quorum;
+        // On the last master, a restart cannot avoid an interruption.
+        let was_redundant = before.keeps_quorum && before.members > 1;
+        let has_quorum = was_redundant && self.keeps_quorum;
         let all = [
             (Harm::DataLost, before.has_copy && !self.has_copy),
-            (Harm::QuorumLost, before.keeps_quorum && !self.keeps_quorum),
+            (Harm::QuorumLost, was_redundant && !self.keeps_quorum),
             (Harm::ApiDown, has_quorum && before.keeps_api && !self.keeps_api),
             (Harm::MemberDown, has_quorum && self.members < before.members),
         ];

@@ -35,8 +35,8 @@ pub async fn save(cluster: &TestCluster, backup: BackUp) -> Listed {
     backups::list(&dir(cluster)).remove(0)
 }
 
-fn strike(cluster: &TestCluster, of: Fault) {
-    cluster.practice.strike(&of);
+fn strike(cluster: &TestCluster, of: &Fault) {
+    cluster.practice.strike(of);
 }
 
 /// Writes a private key, and returns its public key.
@@ -94,7 +94,7 @@ async fn tar_opens_a_backup_with_all_settings_and_no_logs_while_a_master_is_dead
 async fn each_layout_has_its_certificates_in_the_backup_also_during_an_alarm() {
     for scenario in ["etcd-3.4", "kubespray", "kubeasz"] {
         let cluster = TestCluster::unchanged(scenario);
-        strike(&cluster, Fault::NoSpace);
+        strike(&cluster, &Fault::NoSpace);
         let backup = Backup::open(&save(&cluster, BackUp::default()).await.path, None).unwrap();
         assert!(backup.summary.certificates.len() > 9, "{scenario}");
         for cert in &backup.summary.certificates {
@@ -199,7 +199,7 @@ async fn a_backup_needs_one_member_with_space_and_quorum() {
     let ran = run(&cluster, BackUp::default()).await;
     assert!(ran.outcome == Outcome::Refused && ran.why.contains("but the backup needs"), "{}", ran.why);
     for host in ["master02", "master03"] {
-        strike(&cluster, Fault::HostDown { host: host.into() });
+        strike(&cluster, &Fault::HostDown { host: host.into() });
     }
     cluster.rest().await;
     let ran = run(&cluster, BackUp::default()).await;

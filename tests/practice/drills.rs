@@ -401,7 +401,7 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("stray-manifest", "manifest.duplicate"),
         ("nodename-newline", "calico.name-newline"),
         ("proxy-not-restarted", "proxy.old-config"),
-        ("deleted-cert", "file.missing"),
+        ("deleted-cert", "cert.missing"),
         ("second-member", "etcd.member-not-started"),
         ("stale-etcd-servers", "apiserver.one-etcd"),
         ("service-account-keys", "keys.differ"),

@@ -34,7 +34,7 @@ fn each_fault_of_the_host_is_one_blocker_with_its_command() {
         (|d| systemctl(d, UnitVerb::Stop), Code::HostSetup, ["containerd does not respond", "restart containerd"]),
         (|d| systemctl(d, UnitVerb::Disable), Code::HostSetup, ["is not enabled at boot", "enable containerd"]),
         (|d| lay(d, NEW, "/proc/swaps", "/swap.img file"), Code::HostSetup, ["swap is on", "swapoff -a"]),
-        (|d| lay(d, NEW, "/proc/sys/net/ipv4/ip_forward", "0"), Code::HostSetup, ["is not 1", "ip_forward=1"]),
+        (|d| lay(d, NEW, "/proc/sys/net/ipv4/ip_forward", "0"), Code::HostSetup, ["is not set to 1", "ip_forward=1"]),
         (
             |d| lay(d, NEW, "/etc/containerd/config.toml", "SystemdCgroup = true"),
             Code::HostSetup,

@@ -93,7 +93,7 @@ fn a_member_that_quorum_needs_is_not_undone_and_the_next_run_starts_it() {
         assert_eq!(ran.outcome, Outcome::Failed, "{}", ran.why);
         let failure = ran.failures()[0];
         assert!(failure.undo.is_none(), "it is not even offered");
-        for said in ["etcd has no quorum until etcd on master02 runs", "uses the data on master01"] {
+        for said in ["etcd has no quorum until etcd on master02 is running", "uses the data on master01"] {
             assert!(failure.left.contains(said), "{said}: {}", failure.left);
         }
         desk.host("master02", |h| {
@@ -174,7 +174,7 @@ fn what_an_undo_could_not_do_is_named_and_done_by_the_next_one() {
         desk.practice.set_hook(Some(Arc::new(Leaves(desk.practice.clone()))));
         let (prepared, steps) = desk.steps().await;
         let ran = desk.run_through(&prepared, &steps, Choice::Undo, Phase::WORKERS).await;
-        for said in ["undo of workers.nginx is incomplete", "node01", "run banister undo"] {
+        for said in ["rollback of workers.nginx is incomplete", "node01", "run banister undo"] {
             assert!(ran.why.contains(said), "{said}: {}", ran.why);
         }
         desk.practice.set_hook(None);

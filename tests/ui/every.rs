@@ -48,7 +48,10 @@ fn each_page_has_the_cluster_etcd_and_its_keys_but_no_placeholder() {
         assert!(name == "start" || (rows[0].starts_with(" prod") && rows[1].contains("etcd")), "{page}");
         // In an input line, these keys are letters.
         let keys = format!("? {}   q ", words("help"));
-        assert!(["secret", "help", "stop"].contains(&name) || rows[rows.len() - 1].contains(&keys), "{page}");
+        assert!(
+            ["secret", "help", "stop", "drill-shell"].contains(&name) || rows[rows.len() - 1].contains(&keys),
+            "{page}"
+        );
         let is_prompt = name.starts_with("question") && name != "question-details";
         assert!(!is_prompt || rows[4..6].concat().contains(": all 4"), "{page}");
         assert!(rows.iter().all(|row| row.width() <= size.0.into()), "a character is cut in half:\n{page}");

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use banister::{
-    cluster::{EtcdRuns, Node, Role, file::Edit},
+    cluster::{EtcdRuns, HostName, Node, Role, file::Edit},
     engine::{Event, Pace},
     inspect::{
         Code, Finding,
         installer::{Advice, InventoryEdit, Verb},
     },
+    practice::shell::{Document, Exchange},
     procedures::{Masters, history::Summary, offer::Intent},
-    ui::{DrillMsg, Effect, Msg, Place},
+    ui::{DrillMsg, DrillWish, Effect, Msg, Place},
 };
 
 use crate::{
@@ -113,7 +114,7 @@ fn a_dead_master_that_the_file_removes_has_its_row() {
     member.host = None;
     member.status = Err("no route to host".into());
     let checked = Msg::Checked(Arc::new(cluster), Arc::new(observed), Summary::default());
-    at("cluster").send(checked).shows("✗ master03  10.10.33.39  no answer").shows("✓ node01");
+    at("cluster").send(checked).shows("✗ master03  10.10.33.39  no response").shows("✓ node01");
 }
 
 #[test]
@@ -171,4 +172,16 @@ fn the_advice_after_a_replacement_fits_the_smallest_screen() {
     for line in advice.lines() {
         seat.shows(&line);
     }
+}
+
+#[test]
+fn the_editor_saves_on_wq_and_a_begun_drill_needs_q_twice() {
+    let document =
+        |text: &str| Document { host: HostName::new("master01"), path: "/root/notes".into(), text: text.into() };
+    let opened = DrillMsg::Typed { exchange: Exchange::default(), prompt: String::new(), document: Some(document("")) };
+    let mut seat = at("drill-shell");
+    let effects = seat.send(Msg::Drill(opened)).types("a: b\x1b:wq\r").did();
+    assert!(effects.contains(&Effect::Drill(DrillWish::Save(document("a: b")))), "{effects:?}");
+    assert!(!seat.types("\x1bq").shows("Press q again").did().contains(&Effect::Quit));
+    assert!(seat.types("q").did().contains(&Effect::Quit));
 }

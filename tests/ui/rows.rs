@@ -38,7 +38,7 @@ fn one_cursor_reaches_the_menu_the_hosts_and_the_findings() {
 #[test]
 fn the_details_of_a_host_do_not_reveal_the_findings_of_a_drill() {
     let mut seat = small("drill");
-    seat.types("\tgjj\rG").has_row(&["Host master03"]).omits("Start the host");
+    seat.types("\t\tgjj\rG").has_row(&["Host master03"]).omits("Start the host");
 }
 
 #[test]

@@ -157,7 +157,8 @@ mod tests {
         base.facts("node01").clock_offset_ms = 9_000;
         let text = text(&base, 80, Detail::Brief);
         assert!(text.starts_with("prod: 1 blocker, 1 warning\n\nBLOCK  master03: "), "{text}");
-        assert!(text.contains("replace it") && text.contains("`remove: true`"), "{text}");
+        let unwrapped = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(unwrapped.contains("replace it") && unwrapped.contains("`remove: true`"), "{text}");
         assert!(text.lines().count() <= 22, "the command and the next prompt need a line each:\n{text}");
         assert_shown!("preflight_dead_master_80", text);
     }

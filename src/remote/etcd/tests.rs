@@ -106,7 +106,7 @@ async fn a_certificate_without_its_own_address_is_reported_with_the_names_it_has
     let seen = api(&fake).look().await.unwrap();
     assert_eq!(seen.voters(), voters(3, 2));
     let why = seen.members[2].status.clone().unwrap_err();
-    assert!(why.contains("lacks 10.10.33.39: its SANs are 127.0.0.1, 10.10.33.37"), "{why}");
+    assert!(why.contains("not valid for 10.10.33.39: its SANs are 127.0.0.1, 10.10.33.37"), "{why}");
 }
 
 #[tokio::test]

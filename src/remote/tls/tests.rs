@@ -71,7 +71,7 @@ async fn each_problem_of_a_servers_certificate_is_named_and_refused() {
         (
             &ca,
             Ask { ips: &["127.0.0.1", "10.10.33.38"], ..Ask::default() },
-            &["lacks 10.10.33.37: its SANs are 127.0.0.1, 10.10.33.38; re-issue it with 10.10.33.37"][..],
+            &["not valid for 10.10.33.37: its SANs are 127.0.0.1, 10.10.33.38; re-issue it with 10.10.33.37"][..],
         ),
         (&ca, Ask { ips: &[], ..Ask::default() }, &["no SANs (subject CN=Etcd-server)"]),
         (&ca, Ask { cn: "10.10.33.37", ips: &[], ..Ask::default() }, &["only in its subject"]),

@@ -52,7 +52,7 @@ pub fn reject_paste(model: &mut Model) {
 pub fn press(model: &mut Model) {
     match model.question() {
         None if model.run.asking.is_some() && model.quiz().is_none() => {
-            model.say(trs!("Press Esc to return to the prompt, and confirm there."))
+            model.say(trs!("Press Esc to return to the prompt, and confirm there."));
         }
         None => model.say(trs!("There is nothing to confirm on this page.")),
         Some(_) if model.settled() => {

@@ -67,7 +67,7 @@ async fn an_apiserver_on_a_master_without_etcd_blocks() {
         }
         host.units.remove("etcd");
     });
-    outage.assert_blocked(newest(), "master03: kube-apiserver still runs").await;
+    outage.assert_blocked(newest(), "master03: kube-apiserver is still running").await;
 }
 
 #[tokio::test(start_paused = true)]

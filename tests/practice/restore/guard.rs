@@ -52,7 +52,7 @@ async fn a_declared_restore_allows_only_its_own_order() {
     let moves = &Do::MoveToBackup { path: MEMBER.into(), backup: "/var/lib/etcd/old".into() };
     for (reason, replacement, op) in [
         ("has quorum, and the confirmation did not say", restore(1, false), stops),
-        ("master02: etcd still runs", restore(1, true), moves),
+        ("master02: etcd is still running", restore(1, true), moves),
         ("master02 is an etcd member, and would lose", restore(1, true), &Do::RemoveTree { path: MEMBER.into() }),
         ("master02 is a voter", restore(own, true), stops),
         ("master02 is a voter", undo(1, "master01"), stops),
@@ -61,7 +61,7 @@ async fn a_declared_restore_allows_only_its_own_order() {
         assert_op_is_refused(&outage, reason, replacement, op).await;
     }
     outage.strike(&["master02"], |host| Fault::MemberDown { host });
-    assert_op_is_refused(&outage, "master01: kube-apiserver still runs", restore(1, true), moves).await;
+    assert_op_is_refused(&outage, "master01: kube-apiserver is still running", restore(1, true), moves).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -32,7 +32,8 @@ fn assert_verified(backup: &Path, more: &[&str], code: i32, lines: &[&str]) {
 async fn the_command_says_what_has_passed_has_failed_and_was_not_tested() {
     let mut outage = encrypted_cluster();
     let backup = back_up(&mut outage).await;
-    let passed = ["[passed] checksums", "[passed] private keys", "[passed] encryption keys in the backup: they fit"];
+    let passed =
+        ["[passed] checksums", "[passed] private keys", "[passed] encryption keys in the backup: they decrypt all"];
     assert_verified(&backup, &[], 0, &passed);
     assert_verified(&backup, &["-o", "json"], 0, &[r#""part":"trial-restore","verdict":"not-tested""#]);
     assert_verified(&backup, &["practice:kubeadm"], 4, &["[not tested] trial restore", "a different CA"]);

@@ -146,7 +146,7 @@ pub fn hashes(cx: &Cx<'_>, client: &Client, args: &Args<'_>) -> Done {
                 entries.push(json!({ "Endpoint": endpoint, "HashKV": { "hash": hash } }));
             }
             Err(logged) => {
-                errors.extend([logged, format!("Failed to get the hash of endpoint {endpoint} ({TIMEOUT})")])
+                errors.extend([logged, format!("Failed to get the hash of endpoint {endpoint} ({TIMEOUT})")]);
             }
         }
     }
