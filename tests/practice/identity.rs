@@ -258,7 +258,7 @@ fn a_master_that_joined_by_hand_is_a_master_and_gets_only_the_remaining_steps() 
         leave_unfinished(&desk, "master03");
         edit_node(&desk, "master03", |node| {
             node.labels.insert("node-role.kubernetes.io/control-plane".into(), String::new());
-            node.cordon(false, 0);
+            node.cordon(true, 0);
         });
         let checked = desk.look().await;
         assert!(checked.cluster.masters.target().all(|node| node.role == Role::Existing));
