@@ -17,7 +17,7 @@ pub const ADD: [&str; 5] = ["apply", "--stop-after", "etcd", "--no-tui", "--auto
 /// Runs all phases without a screen. The risk is the last argument.
 pub const ADD_ALL: [&str; 3] = ["apply", "--no-tui", "--auto-approve"];
 
-/// Most time for one run: none takes a quarter of it.
+/// The time limit for one command, or for each round of a CA rotation.
 const DEADLINE: Duration = Duration::from_mins(8);
 
 /// A machine of the operator's own: journals and fetched backups go here and nowhere else.
@@ -73,8 +73,8 @@ impl Desk {
 
     fn command(&self, arguments: &[&str], file: &Path) -> Command {
         let mut command = Command::new(BINARY);
-        let (verb, flags) = arguments.split_first().expect("a command");
-        command.arg(verb).arg(file).args(flags).envs(self.environment()).envs(self.variables.clone());
+        let (words, flags) = arguments.split_at(if matches!(arguments, ["san" | "ca", ..]) { 2 } else { 1 });
+        command.args(words).arg(file).args(flags).envs(self.environment()).envs(self.variables.clone());
         // The tests read the lines of single actions.
         if flags.contains(&"--no-tui") {
             command.arg("--verbose");
@@ -130,8 +130,10 @@ impl Desk {
         let errors = drain(child.stderr.take().expect("piped"));
         let lines = lines(child.stdout.take().expect("piped"));
         let mut said = String::new();
+        let has_three_rounds = matches!(arguments, ["ca", "rotate", ..]) && !arguments.contains(&"--round");
+        let deadline = if has_three_rounds { DEADLINE * 3 } else { DEADLINE };
         loop {
-            let left = DEADLINE.saturating_sub(began.elapsed());
+            let left = deadline.saturating_sub(began.elapsed());
             match lines.recv_timeout(left) {
                 Ok(line) => {
                     if std::env::var_os("BANISTER_LAB_VERBOSE").is_some() {
@@ -144,7 +146,7 @@ impl Desk {
                     }
                 }
                 Err(mpsc::RecvTimeoutError::Disconnected) => break,
-                Err(mpsc::RecvTimeoutError::Timeout) => give_up(&mut child, &said),
+                Err(mpsc::RecvTimeoutError::Timeout) => give_up(&mut child, deadline, &said),
             }
         }
         let code = child.wait().expect("wait").code();
@@ -156,9 +158,9 @@ impl Desk {
     }
 }
 
-fn give_up(child: &mut Child, said: &str) -> ! {
+fn give_up(child: &mut Child, deadline: Duration, said: &str) -> ! {
     child.kill().expect("kill");
-    panic!("no end after {DEADLINE:?}; the run said:\n{said}");
+    panic!("no end after {deadline:?}; the run said:\n{said}");
 }
 
 fn lines(from: impl Read + Send + 'static) -> mpsc::Receiver<String> {

@@ -118,6 +118,26 @@ impl Lab {
         self.env["LAB_UNITS"] == "1"
     }
 
+    /// Whether it is the hand-built cluster with the paths of the written runbook.
+    pub fn has_runbook_layout(&self) -> bool {
+        self.env["LAB_KUBEADM"] == "0"
+    }
+
+    /// Reboots the first `count` masters together, each with an address that is 30 higher.
+    pub fn move_masters(&mut self, count: usize) {
+        let mut command = lab_command(["move"]);
+        for master in &mut self.masters[..count] {
+            let IpAddr::V4(old) = master.address else { panic!("the lab uses IPv4") };
+            let mut octets = old.octets();
+            octets[3] += 30;
+            master.address = IpAddr::from(octets);
+            say(format!("{} moves from {old} to {}", master.name, master.address));
+            command.arg(&master.name).arg(octets[3].to_string());
+        }
+        must(&mut command);
+        self.env = environment();
+    }
+
     pub fn installer(&self) -> Option<Installer> {
         match self.env["LAB_INSTALLER"].as_str() {
             "kubespray" => Some(Installer::Kubespray),

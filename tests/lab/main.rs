@@ -18,6 +18,7 @@ mod etcd;
 mod guard;
 mod history;
 mod hosts;
+mod identity;
 mod installers;
 mod kubeadm;
 mod kubernetes;

@@ -17,6 +17,9 @@ use super::{
     writer::Writer,
 };
 
+/// The flags that run any change without a prompt.
+pub const APPROVED: [&str; 3] = ["--no-tui", "--auto-approve", "all"];
+
 pub const APPLY: [&str; 4] = ["apply", "--no-tui", "--auto-approve", "all"];
 
 pub const UNDO: [&str; 4] = ["undo", "--no-tui", "--auto-approve", "all"];

@@ -116,6 +116,10 @@ tar --create .'
 # On every host that runs. Processes keep what they have read, until they restart.
 cmd_expire() {
   load_env
+  if (($#)); then
+    [[ $* == --cas ]] || die "expire: unknown argument $*"
+    [[ $LAB_KUBEADM$LAB_UNITS == 10 && -z $LAB_INSTALLER$LAB_ETCD_HOSTS ]] || die "expire: --cas needs --kubeadm with stacked etcd"
+  fi
   local host job jobs=() cas=$LAB_STATE/cas.tar
   for host in $(running_hosts); do
     in_docker exec "$LAB_NAME-$host" bash -c "$COLLECT_CAS" bash "$LAB_PKI"
@@ -126,4 +130,6 @@ cmd_expire() {
     jobs+=($!)
   done
   for job in "${jobs[@]}"; do wait "$job" || die "expire failed: see $LAB_STATE/expire-*.log"; done
+  # The CAs come last, because expire.sh finds an issuer by verifying the certificate.
+  ((!$#)) || expire_cas </dev/null
 }

@@ -1,0 +1,132 @@
+//! `banister ca rotate`, round by round and in one command.
+
+use std::{collections::BTreeSet, path::Path};
+
+use serde_json::Value;
+
+use super::{
+    cas::{self, Bundles},
+    client::Client,
+    credentials::{self, Kubeconfig, OLD_ADMIN, OLD_REQUESTED_TOKEN},
+    story::Story,
+};
+use crate::{banister::Ran, hosts::text};
+
+/// The kubeconfig that the outside client has installed.
+const INSTALLED: &str = "client.conf";
+const ACKNOWLEDGED: &str = "acknowledged";
+const OLD_CAS: &str = "old-cas.json";
+const OLD_KEYS: &str = "old-keys";
+
+/// Prints the checksum and the path of each private key file on a master.
+const KEYS: &str = "shopt -s nullglob; sha256sum /etc/{kubernetes/pki{,/etcd},etcd/ssl}/*{.key,-key.pem}";
+
+fn installed(story: &Story) -> Kubeconfig {
+    Kubeconfig::parse(&story.load(INSTALLED))
+}
+
+/// Installs the last admin kubeconfig that a run has provided.
+fn install(story: &Story, ran: &Ran) {
+    let Some((_, rest)) = ran.said.rsplit_once("admin kubeconfig: ") else { panic!("no kubeconfig: {}", ran.last()) };
+    let path = rest.split([';', '\n']).next().unwrap_or_default().trim();
+    story.save(INSTALLED, std::fs::read(path).expect(path));
+}
+
+fn save_the_old_state(story: &Story) {
+    story.lab.lab(["refresh"]);
+    story.save(INSTALLED, story.lab.read("kube/admin.conf"));
+    story.save(ACKNOWLEDGED, "");
+    story.save(OLD_CAS, serde_json::to_string(&cas::on_nodes(&story.lab)).expect("JSON"));
+    story.save(OLD_KEYS, story.on_masters(KEYS).concat());
+    credentials::save_old(story, &installed(story));
+}
+
+fn old_cas(story: &Story) -> Bundles {
+    serde_json::from_str(&story.load(OLD_CAS)).expect("JSON")
+}
+
+/// Runs a round while a client writes and follows the documented steps. No write of this or an earlier round may be lost.
+fn run_round(story: &Story, round: &str, kill_in: Option<&str>) {
+    let command = ["ca", "rotate", "--round", round];
+    let client = Client::start(&story.lab, &installed(story));
+    if let Some(step) = kill_in {
+        story.kill_in(step, &command);
+    }
+    let ran = story.run(&command).with_code(0);
+    if round != "drop" {
+        install(story, &ran);
+        client.install(&installed(story));
+    }
+    let acknowledged = format!("{} {}", story.load(ACKNOWLEDGED), client.end().join(" "));
+    story.save(ACKNOWLEDGED, &acknowledged);
+    let listed = story.kubectl("k get configmaps -o 'jsonpath={.items[*].metadata.name}'");
+    let stored: BTreeSet<_> = listed.split_whitespace().collect();
+    let lost: Vec<_> = acknowledged.split_whitespace().filter(|name| !stored.contains(name)).collect();
+    assert!(lost.is_empty(), "acknowledged writes are lost: {lost:?}");
+}
+
+/// What `banister check` reports about a rotation, or null.
+fn finding(story: &Story, file: &Path) -> Value {
+    let out = story.operator.command(&["check", "-o", "json"]).arg(file).output().expect("banister");
+    let result: Value = serde_json::from_slice(&out.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&out.stderr)));
+    let findings = result["findings"].as_array().expect("findings");
+    findings.iter().find(|found| found["code"] == "ca.rotation").cloned().unwrap_or_default()
+}
+
+/// Between two rounds, `check` names the round, and the old credentials still work.
+fn assert_paused_after(story: &Story, round: &str) {
+    let found = finding(story, &story.file());
+    assert!(found["severity"] == "warning" && found.to_string().contains(round), "ca.rotation after {round}: {found}");
+    story.lab.lab(["refresh"]);
+    for old in [OLD_ADMIN, OLD_REQUESTED_TOKEN] {
+        old.assert_status(story, "200");
+    }
+    story.assert_healthy();
+}
+
+fn assert_complete(story: &Story) {
+    story.lab.lab(["refresh"]);
+    credentials::assert_replaced(story, &installed(story));
+    cas::assert_changed(story, &old_cas(story), |old, new| new.certificates == 1 && new.key != old.key);
+    let old_keys = story.load(OLD_KEYS);
+    let keys = story.on_masters(KEYS).concat();
+    let kept: Vec<_> = keys.lines().filter(|line| old_keys.contains(*line)).collect();
+    assert!(kept.is_empty(), "these keys were not replaced: {kept:#?}");
+    story.kubectl(cas::ONE_FOR_AGGREGATED_APIS);
+    assert_eq!(finding(story, &story.file()), Value::Null);
+    story.assert_healthy();
+}
+
+pub fn trusts_the_new_keys(story: &Story) {
+    save_the_old_state(story);
+    run_round(story, "trust", None);
+    cas::assert_changed(story, &old_cas(story), |old, new| new.certificates == 2 && new.key == old.key);
+    assert_paused_after(story, "trust");
+    assert_eq!(finding(story, &story.lab.cluster_file())["severity"], "blocker", "with a new master in the file");
+}
+
+pub fn switches_from_another_jump_host_despite_a_crash(story: &mut Story) {
+    story.use_jump_host("second");
+    run_round(story, "switch", Some("change.restart"));
+    cas::assert_changed(story, &old_cas(story), |old, new| new.certificates == 2 && new.key != old.key);
+    assert_paused_after(story, "switch");
+}
+
+pub fn drops_the_old_keys(story: &mut Story) {
+    story.use_jump_host("second");
+    run_round(story, "drop", None);
+    assert_complete(story);
+}
+
+pub fn runs_in_one_command(story: &Story) {
+    save_the_old_state(story);
+    let mut command = vec!["ca", "rotate"];
+    if story.lab.has_runbook_layout() {
+        // No host has the key of the front-proxy CA.
+        story.run(&command).with_code(4).saying("--key-lost");
+        assert_eq!(cas::on_nodes(&story.lab), old_cas(story));
+        command.push("--key-lost");
+    }
+    install(story, &story.run(&command).with_code(0));
+    assert_complete(story);
+}
