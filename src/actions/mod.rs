@@ -2,6 +2,7 @@
 //! run.
 
 mod action;
+pub mod admin_config;
 pub mod alarm;
 pub mod apiserver;
 pub mod archive;
@@ -25,9 +26,11 @@ pub mod kube;
 pub mod kubeadm;
 pub mod kubelet_cert;
 pub mod lock;
+pub mod peer_urls;
 pub mod proxy;
 pub mod reach;
 pub mod recovery;
+pub mod recycle;
 pub mod renew;
 pub mod restart;
 pub mod restart_in_pod;

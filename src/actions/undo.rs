@@ -15,6 +15,7 @@ use super::{
     etcd::{RemoveMember, remove_member},
     kube::KubeUndo,
     proxy::restart_if_stale,
+    recycle::Recycle,
     restart::Restart,
     restart_in_pod::RestartInPod,
     restore::{StopUnreadyApi, Unrestore},
@@ -84,6 +85,10 @@ pub enum UndoAction {
         restart: Box<RestartInPod>,
         unless: (u32, u64),
     },
+    /// Like [`Self::Restart`], for a control plane that includes etcd.
+    Recycle {
+        recycle: Box<Recycle>,
+    },
     /// Restores the configuration of a proxy, and restarts its container if that still sees another file.
     RestoreProxy {
         host: String,
@@ -113,6 +118,7 @@ impl UndoAction {
         match self {
             Self::Kube(undo) => undo.host(),
             Self::Unrestore { restore } => HostName::new(&restore.host),
+            Self::Recycle { recycle } => HostName::new(&recycle.host),
             Self::StopUnreadyApi { stop } => HostName::new(&stop.host),
             Self::AwaitApiserver { api } => HostName::new(&api.host),
             Self::Restart { restart, .. } => HostName::new(&restart.host),
@@ -161,6 +167,7 @@ impl UndoAction {
             | Self::MemberRemove { .. }
             | Self::Unrestore { .. }
             | Self::StopUnreadyApi { .. }
+            | Self::Recycle { .. }
             | Self::AwaitApiserver { .. } => Vec::new(),
             Self::RestoreCert { until, .. } if has_expired(*until) => Vec::new(),
             Self::Restart { restart, .. } => vec![restart.op.clone()],
@@ -211,6 +218,7 @@ impl Action for UndoAction {
             Self::Kube(undo) => return undo.impacts(),
             Self::Unrestore { restore } => return restore.impacts(),
             Self::StopUnreadyApi { stop } => return stop.action().impacts(),
+            Self::Recycle { recycle } => return recycle.impacts(),
             Self::Restart { restart, .. } => return restart.impacts(),
             Self::MemberRemove { peer_url, .. } => {
                 return vec![Impact::RemovesMember(MemberKey::PeerUrl(peer_url.clone()))];
@@ -223,6 +231,7 @@ impl Action for UndoAction {
     fn shown(&self) -> Shown {
         let then = match self {
             Self::Kube(undo) => return undo.shown(),
+            Self::Recycle { recycle } => return recycle.shown(),
             Self::Unrestore { restore } => return restore.shown(),
             Self::StopUnreadyApi { stop } => return stop.action().shown(),
             Self::AwaitApiserver { api } => return Shown { host: Some(self.host()), ..awaiting(api).shown() },
@@ -262,6 +271,7 @@ impl Action for UndoAction {
         wait_until_idle(cx, &host).await?;
         match self {
             Self::Kube(undo) => Box::pin(undo.undo(cx)).await,
+            Self::Recycle { recycle } => Box::pin(recycle.run(cx)).await,
             Self::Unrestore { restore } => restore.run(cx).await,
             Self::StopUnreadyApi { stop } => stop.action().run(cx).await,
             Self::AwaitApiserver { api } => match awaiting(api).run(cx).await {

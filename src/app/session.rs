@@ -7,7 +7,6 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::{Home, debug::Logged, paths};
 use crate::{
     cluster::{Cluster, HostName, MaxUnavailable, Node, SshSettings},
-    engine::blockers_at_start,
     inspect::{Checked, Code, Finding, backup::Limits, check_with},
     practice::Practice,
     procedures::{self, Examination, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace},
@@ -163,10 +162,7 @@ impl Session {
         }
         let prepared = Box::pin(self.prepare_examined(task, &checked, &examination)).await;
         if let Ok(prepared) = &prepared {
-            checked.block(blockers_at_start(&prepared.steps).await);
-            if prepared.steps.is_empty() {
-                checked.block(Vec::from_iter(task.goal.refusal(&prepared.cx)));
-            }
+            checked.block(prepared.blockers().await);
         }
         let prepared = checked.observed.blocking().is_empty().then_some(prepared);
         Start { checked, examination, prepared }

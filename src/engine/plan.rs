@@ -187,6 +187,20 @@ impl Plan {
         self.stops_etcd.push(host.clone());
     }
 
+    /// Like [`Self::restarts_etcd`] for members that take turns. With one or two `voters`, it announces that etcd pauses.
+    pub fn restarts_members(&mut self, hosts: Vec<HostName>, voters: usize) {
+        if hosts.is_empty() {
+            return;
+        }
+        let all = Voters { total: voters, healthy: voters, learners: 0 };
+        let during = Voters { healthy: voters.saturating_sub(1), ..all };
+        self.view.quorum = Some(QuorumChange { before: all, during, after: all });
+        self.stops_etcd.extend(hosts);
+        if during.margin() < 0 {
+            self.view.unavailable = Some(tr!("etcd and the whole API, for about 30 s. Pods keep running"));
+        }
+    }
+
     /// Adds a remark that the operator must read before the approval.
     pub fn warn(&mut self, text: impl Into<String>) {
         self.view.notes.insert(self.view.warnings, text.into());

@@ -1,5 +1,6 @@
 //! Edits the YAML texts in kubeadm's ConfigMaps. All other lines stay as they are.
 
+use crate::pki::San;
 use serde_json::Value;
 
 use super::yaml;
@@ -53,6 +54,31 @@ pub fn with_cert_san(text: &str, san: &str) -> Option<String> {
     lines.insert(section + 1 + at, new);
     let edited = lines.join("\n") + "\n";
     (has_it(&edited) && edited.lines().filter(|line| line.starts_with("apiServer:")).count() == 1).then_some(edited)
+}
+
+/// A `ClusterConfiguration` whose `apiServer.certSANs` has the names in `add`, and lacks those in `remove`. `None` if it has a
+/// style that cannot be edited.
+pub fn with_cert_sans(text: &str, add: &[San], remove: &[San]) -> Option<String> {
+    let listed = |text: &str| -> Vec<San> {
+        let all = yaml::parse::<Value>(text).unwrap_or_default();
+        all["apiServer"]["certSANs"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+            .map(San::of_host)
+            .collect()
+    };
+    let is_inline = value_of(text, "certSANs").is_some_and(|value| value.starts_with('['));
+    let missing: Vec<_> = add.iter().filter(|san| !listed(text).contains(san)).map(San::to_string).collect();
+    let mut edited = super::kubeadm_lists::with_items(text, "certSANs", |old| {
+        let kept = old.iter().filter(|name| !remove.contains(&San::of_host(name))).map(|name| (*name).to_owned());
+        kept.chain(missing.iter().filter(|_| is_inline).cloned()).collect()
+    });
+    for name in &missing {
+        edited = with_cert_san(&edited, name)?;
+    }
+    listed(&edited).iter().all(|san| !remove.contains(san)).then_some(edited)
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Reads and edits configuration files as text. An edit changes single values, and keeps everything else byte for byte.
 
+pub mod addresses;
 pub mod balancers;
 #[cfg(test)]
 mod chance;
@@ -23,12 +24,14 @@ mod mentions;
 pub mod new_master;
 pub mod nginx_conf;
 pub mod openssl_conf;
+pub mod pem;
 #[cfg(test)]
 mod properties;
 pub mod renaming;
 pub mod roster;
 pub mod secrets;
 mod structured;
+pub mod substitution;
 mod text;
 pub mod unit;
 mod values;

@@ -168,6 +168,15 @@ fn with_entry(text: &str, section: &str, kind: &str, value: &str, used_at: usize
     Ok(format!("{before}{glue}{line}{tail}{after}"))
 }
 
+/// The text without the `DNS.n` and `IP.n` lines of these names. OpenSSL does not need consecutive numbers.
+pub fn without_names(text: &str, names: &[San]) -> String {
+    let is_removed = |line: &str| {
+        let (key, value) = line.split('#').next().unwrap_or_default().split_once('=').unwrap_or_default();
+        matches!(key.trim().split('.').next(), Some("DNS" | "IP")) && names.contains(&San::of_host(value.trim()))
+    };
+    text.split_inclusive('\n').filter(|line| !is_removed(line)).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

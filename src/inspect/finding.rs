@@ -25,12 +25,17 @@ pub enum Subject {
     Components(Vec<String>),
     /// An etcd member, by its ID.
     Member(u64),
+    /// The address that its host used to have.
+    FormerAddress(std::net::IpAddr),
 }
 
 /// What banister can do about a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Remedy {
     Renew,
+    ExtendCas,
+    RotateCas,
+    FollowAddresses,
     Defrag,
     BackUp,
     /// Apply the cluster file as it is.

@@ -36,10 +36,11 @@ pub struct BackupSearch<'a> {
 }
 
 impl BackupSearch<'_> {
-    /// The backups that have one of these CAs, the newest first.
+    /// The backups that have one of these CAs or one that a rotation has replaced, the newest first.
     pub fn with_ca(&self, ca: &BTreeSet<String>) -> Vec<Listed> {
         let mut all = self.under_any_name();
-        all.retain(|listed| !listed.summary.ca.is_disjoint(ca));
+        let ca = ca | &self.observed.transitions().rotated_keys();
+        all.retain(|listed| !listed.summary.ca.is_disjoint(&ca));
         let key = kube_system_key(self.observed);
         for old in all.iter_mut().filter(|listed| listed.summary.lineage.is_none()) {
             let file = LocalSnapshot { path: old.path.clone(), identity: self.identity.map(Path::to_owned) };

@@ -42,6 +42,7 @@ mod requests;
 pub mod restore;
 mod roles;
 mod strays;
+pub mod transition;
 
 pub use check::{Checked, check, check_with};
 pub use consistency::{differing_hashes, has_comparable_hashes};

@@ -24,7 +24,7 @@ pub enum PkiError {
     CaKeyMismatch { subject: String },
     #[error("{}", tr!("{subject} cannot sign certificates ({why}); find the CA that issued the certificate in use", subject, why))]
     NotACa { subject: String, why: &'static str },
-    #[error("{}", tr!("the CA {subject} has expired or is not valid yet; renew the CA first", subject))]
+    #[error("{}", tr!("the CA {subject} has expired or is not valid yet; check the clock, or run `banister ca extend`", subject))]
     CaNotValid { subject: String },
     #[error(
         "{}", tr!("{subject} was issued by {issuer}, not by {ca}; clients would reject a certificate from another CA: find the CA in use", subject, issuer, ca))]

@@ -58,7 +58,29 @@ impl CertInfo {
         attributes.filter_map(|attribute| attribute.strip_prefix(label)?.strip_prefix('=')).collect()
     }
 
+    /// Whether both are versions of one CA, and so accept the same certificates.
+    pub fn is_same_ca(&self, other: &Self) -> bool {
+        self.is_ca && (&self.subject, &self.key_fingerprint) == (&other.subject, &other.key_fingerprint)
+    }
+
+    pub fn is_self_issued(&self) -> bool {
+        self.subject == self.issuer
+    }
+
     pub fn valid_at(&self, now: i64) -> bool {
         (self.not_before..=self.not_after).contains(&now)
+    }
+}
+
+/// A certificate is stored as PEM.
+impl serde::Serialize for CertInfo {
+    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(&self.to_pem())
+    }
+}
+
+impl<'de> serde::Deserialize<'de> for CertInfo {
+    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Self::from_pem(String::deserialize(from)?.as_bytes()).map_err(serde::de::Error::custom)
     }
 }

@@ -79,6 +79,11 @@ pub fn reissue_as(request: &Reissue<'_>, common_name: Option<&str>) -> Result<Is
     issue_like(request, common_name, check_leaf)
 }
 
+/// [`reissue`] from the successor of the certificate's CA. The caller must have verified that the former CA has signed it.
+pub fn reissue_from_successor(request: &Reissue<'_>) -> Result<Issued> {
+    issue_like(request, None, |old, _| check_template(old))
+}
+
 /// [`reissue`], if `check` accepts the template and the CA.
 pub(super) fn issue_like(
     request: &Reissue<'_>,
@@ -107,23 +112,23 @@ pub(super) fn issue_like(
     }
     let subject = common_name.map_or_else(|| old.subject().as_raw().to_vec(), |name| subject_with(&old, name));
     let wanted = Wanted { subject, extensions: extensions(&old, &ca, &sans, key)?, sans, key, dates };
-    let der = signed(&ca, request.ca_key, &wanted)?;
+    let der = signed(ca.subject().as_raw(), request.ca_key, &fresh_serial()?, &wanted)?;
     verify_issued(&der, &old, &ca, &wanted)?;
     let info = CertInfo::from_der(&der)?;
     Ok(Issued { pem: info.to_pem(), info, diff, notes })
 }
 
 /// The parts of the new certificate that can differ from the old one.
-struct Wanted<'a> {
+pub(super) struct Wanted<'a> {
     /// DER.
-    subject: Vec<u8>,
-    sans: Vec<San>,
-    key: &'a [u8],
-    dates: (i64, i64),
-    extensions: Vec<Extension>,
+    pub subject: Vec<u8>,
+    pub sans: Vec<San>,
+    pub key: &'a [u8],
+    pub dates: (i64, i64),
+    pub extensions: Vec<Extension>,
 }
 
-fn subject_with(old: &X509Certificate<'_>, common_name: &str) -> Vec<u8> {
+pub(super) fn subject_with(old: &X509Certificate<'_>, common_name: &str) -> Vec<u8> {
     let write = |w: DERWriter<'_>, attribute: &AttributeTypeAndValue<'_>| {
         w.write_sequence(|w| {
             w.next().write_tagged_implicit(tags::TAG_OID, |w| w.write_bytes(attribute.attr_type().as_bytes()));
@@ -175,6 +180,11 @@ fn check_leaf(old: &X509Certificate<'_>, ca: &X509Certificate<'_>) -> Result<()>
         let ca = name_text(ca.subject());
         return Err(PkiError::NotFromThisCa { subject, issuer, ca });
     }
+    check_template(old)
+}
+
+fn check_template(old: &X509Certificate<'_>) -> Result<()> {
+    let subject = name_text(old.subject());
     if is_ca(old)? {
         return Err(PkiError::NotALeaf { subject });
     }
@@ -220,22 +230,27 @@ pub fn day(seconds: i64) -> String {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Extension {
+pub(super) struct Extension {
     /// Content octets of the OID, without tag and length.
-    oid: Vec<u8>,
-    critical: bool,
-    value: Vec<u8>,
+    pub oid: Vec<u8>,
+    pub critical: bool,
+    pub value: Vec<u8>,
 }
 
 impl Extension {
-    fn of(ext: &X509Extension<'_>, value: Vec<u8>) -> Self {
+    pub(super) fn of(ext: &X509Extension<'_>, value: Vec<u8>) -> Self {
         Self { oid: ext.oid.as_bytes().to_vec(), critical: ext.critical, value }
     }
 }
 
 /// Extensions in the old order: SANs and key identifiers are new, signed timestamps are dropped, all others are copied.
 /// Extensions that the old certificate does not have come last.
-fn extensions(old: &X509Certificate<'_>, ca: &X509Certificate<'_>, sans: &[San], key: &[u8]) -> Result<Vec<Extension>> {
+pub(super) fn extensions(
+    old: &X509Certificate<'_>,
+    ca: &X509Certificate<'_>,
+    sans: &[San],
+    key: &[u8],
+) -> Result<Vec<Extension>> {
     let mut new = [
         (oids::OID_X509_EXT_SUBJECT_ALT_NAME, san_value(sans, &raw_sans(old)?)?),
         (oids::OID_X509_EXT_SUBJECT_KEY_IDENTIFIER, Some(subject_key_id(old, key)?)),
@@ -283,7 +298,7 @@ fn encoded_san(san: &San) -> Result<Vec<u8>> {
 }
 
 /// Labels of 1 to 63 letters, digits, hyphens and underscores. The first label can be `*`.
-fn is_dns_name(name: &str) -> bool {
+pub(super) fn is_dns_name(name: &str) -> bool {
     let label = |l: &str| {
         (1..=63).contains(&l.len())
             && !l.starts_with('-')
@@ -296,7 +311,7 @@ fn is_dns_name(name: &str) -> bool {
 
 /// Keeps the old identifier if the key stays the same. Otherwise the leftmost 160 bits of the key's SHA-256 (RFC 7093
 /// section 2, method 1).
-fn subject_key_id(old: &X509Certificate<'_>, key: &[u8]) -> Result<Vec<u8>> {
+pub(super) fn subject_key_id(old: &X509Certificate<'_>, key: &[u8]) -> Result<Vec<u8>> {
     if key == old.public_key().raw
         && let Some(ext) = old.get_extension_unique(&oids::OID_X509_EXT_SUBJECT_KEY_IDENTIFIER).map_err(bad)?
     {
@@ -319,18 +334,17 @@ fn authority_key_id(ca: &X509Certificate<'_>) -> Option<Vec<u8>> {
 }
 
 /// Signed certificate as DER (RFC 5280 section 4.1).
-fn signed(ca: &X509Certificate<'_>, key: &PrivateKey, new: &Wanted<'_>) -> Result<Vec<u8>> {
+pub(super) fn signed(issuer: &[u8], key: &PrivateKey, serial: &[u8], new: &Wanted<'_>) -> Result<Vec<u8>> {
     let (scheme, algorithm) = key.algorithm()?;
     let algorithm = algorithm_der(algorithm.as_ref())?;
-    let serial = fresh_serial()?;
     let from = encoded_time(new.dates.0)?;
     let to = encoded_time(new.dates.1)?;
     let tbs = construct_der(|w| {
         w.write_sequence(|w| {
             w.next().write_tagged(Tag::context(0), |w| w.write_u8(2));
-            w.next().write_bigint_bytes(&serial, true);
+            w.next().write_tagged_implicit(tags::TAG_INTEGER, |w| w.write_bytes(serial));
             w.next().write_der(&algorithm);
-            w.next().write_der(ca.subject().as_raw());
+            w.next().write_der(issuer);
             w.next().write_sequence(|w| {
                 w.next().write_der(&from);
                 w.next().write_der(&to);
@@ -370,7 +384,7 @@ fn write_extension(w: DERWriter<'_>, ext: &Extension) {
 }
 
 /// Random positive number of 127 bits, so that a CA never gives the same number twice.
-fn fresh_serial() -> Result<[u8; 16]> {
+pub(super) fn fresh_serial() -> Result<[u8; 16]> {
     let mut serial = [0; 16];
     let random = default_provider().secure_random;
     random.fill(&mut serial).map_err(|_| PkiError::Signing { why: trs!("no random numbers available") })?;

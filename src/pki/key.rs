@@ -51,13 +51,24 @@ impl PrivateKey {
     /// Creates a key with the type and size of the certificate's key: RSA with 2048 to 4096 bits, ECDSA P-256 or P-384,
     /// or Ed25519.
     pub fn generate_like(cert: &CertInfo) -> Result<Self> {
-        let cannot = || PkiError::CannotGenerate { key_type: cert.key_type.clone() };
+        Self::generate(&cert.key_type)
+    }
+
+    /// The type and size, in the form of [`CertInfo::key_type`].
+    pub fn key_type(&self) -> String {
+        let parsed = x509_parser::x509::SubjectPublicKeyInfo::from_der(&self.spki);
+        parsed.map(|(_, key)| super::read::key_type(&key)).unwrap_or_default()
+    }
+
+    /// Creates a key of a type that [`Self::key_type`] has named.
+    pub fn generate(key_type: &str) -> Result<Self> {
+        let cannot = || PkiError::CannotGenerate { key_type: key_type.into() };
         let pkcs8 = |alg| {
             let pair = rcgen::KeyPair::generate_for(alg).map_err(|_| cannot())?;
             let der = Zeroizing::new(pair.serialize_der());
             Ok(armored("PRIVATE KEY", &der))
         };
-        let pem = match cert.key_type.as_str() {
+        let pem = match key_type {
             "ECDSA P-256" => pkcs8(&rcgen::PKCS_ECDSA_P256_SHA256)?,
             "ECDSA P-384" => pkcs8(&rcgen::PKCS_ECDSA_P384_SHA384)?,
             "Ed25519" => pkcs8(&rcgen::PKCS_ED25519)?,

@@ -1,6 +1,7 @@
 //! Reads certificates, compares their SANs, and re-issues a leaf certificate from an existing CA. Uses no files or
 //! network.
 
+pub mod authority;
 mod chain;
 mod client;
 mod error;
@@ -13,13 +14,14 @@ mod san;
 pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
+pub mod token;
 
 pub use chain::{is_signed_by, verify_chain};
 pub use client::{Client, NewClient, issue_client};
 pub use error::PkiError;
 use error::Result;
 pub use info::CertInfo;
-pub use issue::{BACKDATED, Issued, Reissue, day, reissue, reissue_as, with_added};
+pub use issue::{BACKDATED, Issued, Reissue, day, reissue, reissue_as, reissue_from_successor, with_added};
 pub use key::PrivateKey;
 pub use read::{hex, pem_to_der, public_key_der, sha256_hex};
 

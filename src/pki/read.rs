@@ -166,7 +166,7 @@ fn value_text(value: &Any<'_>) -> String {
     clean(&text).chars().flat_map(|c| escape(c).into_iter().chain([c])).collect()
 }
 
-fn key_type(key: &SubjectPublicKeyInfo<'_>) -> String {
+pub(super) fn key_type(key: &SubjectPublicKeyInfo<'_>) -> String {
     match &key.algorithm.algorithm {
         oid if *oid == oids::OID_PKCS1_RSAENCRYPTION => match key.parsed() {
             Ok(parsed) => format!("RSA {}", parsed.key_size()),

@@ -14,6 +14,36 @@ pub enum San {
     Other(String),
 }
 
+impl San {
+    /// The SAN that a client needs if it connects to this name or address.
+    pub fn of_host(host: &str) -> Self {
+        host.parse().map_or_else(|_| Self::Dns(host.to_lowercase()), Self::Ip)
+    }
+
+    /// Whether a certificate with these SANs is valid for this one, directly or through a wildcard.
+    pub fn is_covered_by(&self, sans: &[Self]) -> bool {
+        let wildcard = match self {
+            Self::Dns(name) => name.split_once('.').map(|(_, domain)| Self::Dns(format!("*.{domain}"))),
+            Self::Ip(_) | Self::Other(_) => None,
+        };
+        sans.contains(self) || wildcard.is_some_and(|wildcard| sans.contains(&wildcard))
+    }
+}
+
+impl std::str::FromStr for San {
+    type Err = super::PkiError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let is_mistyped_address = |name: &str| name.chars().all(|c| c.is_ascii_digit() || c == '.');
+        match Self::of_host(text.trim_matches(['[', ']'])) {
+            Self::Dns(name) if !super::issue::is_dns_name(&name) || is_mistyped_address(&name) => {
+                Err(super::PkiError::BadSan { san: super::read::clean(text) })
+            }
+            san => Ok(san),
+        }
+    }
+}
+
 impl fmt::Display for San {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

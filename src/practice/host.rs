@@ -96,6 +96,7 @@ pub struct Host {
     pub broken: Option<(String, Exit)>,
     /// Whether another process holds the package manager's lock.
     pub packages_locked: bool,
+    pub redirects: Vec<Redirect>,
     /// Directories that a search cannot read before its deadline.
     pub slow_dirs: Vec<PathBuf>,
     /// Free bytes before a fault filled the disk.
@@ -131,6 +132,7 @@ impl Host {
             busy: None,
             broken: None,
             packages_locked: false,
+            redirects: Vec::new(),
             slow_dirs: Vec::new(),
             full: None,
             before: BTreeMap::new(),
@@ -250,4 +252,12 @@ impl Host {
         let ufw = self.ufw.as_ref().is_none_or(|(active, allowed)| !active || allowed.contains(&port));
         firewalld && ufw
     }
+}
+
+/// A NAT rule for the connections of a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Redirect {
+    pub old: IpAddr,
+    pub new: IpAddr,
+    pub port: u16,
 }

@@ -3,14 +3,15 @@
 use super::{
     rebuild::REBUILD,
     renew::{RENEW, RESTART},
+    repair::FILES,
     restore::{API, ETCD, MASTERS},
 };
 use crate::{
     engine::{About, Phase},
     old_names,
     steps::{
-        backup, balancers, calico, certs, clients, control_plane, copy, defrag, etcd, host, kubeadm, node, rebuild,
-        repair, restore, verify,
+        addresses, backup, balancers, calico, certs, clients, control_plane, copy, defrag, etcd, host, kubeadm, node,
+        rebuild, repair, restore, sans, transition, verify,
     },
 };
 
@@ -31,6 +32,11 @@ const fn kept(about: &'static About) -> Kind {
 
 /// A kind stays here as long as a stored run log can name it.
 const KINDS: &[Kind] = &[
+    kept(&addresses::members::ABOUT),
+    kept(&addresses::redirect::ADD),
+    kept(&addresses::redirect::DATA),
+    kept(&addresses::redirect::OLD_SANS),
+    kept(&addresses::redirect::REMOVE),
     kept(&backup::clean::ABOUT),
     kept(&backup::external::ABOUT),
     kept(&backup::files::ABOUT),
@@ -126,7 +132,7 @@ const KINDS: &[Kind] = &[
     reversed(&rebuild::files::FILES, REBUILD),
     reversed(&rebuild::files::MANIFESTS, REBUILD),
     reversed(&rebuild::host::ABOUT, REBUILD),
-    reversed(&repair::files::ABOUT, super::repair::FILES),
+    reversed(&repair::files::ABOUT, FILES),
     kept(&repair::member::REJOIN),
     kept(&repair::member::REMOVE),
     kept(&repair::services::ABOUT),
@@ -143,6 +149,18 @@ const KINDS: &[Kind] = &[
     reversed(&restore::start::CONTROLLERS, API),
     reversed(&restore::start::FURTHER_API, MASTERS),
     kept(&restore::verify::ABOUT),
+    reversed(&sans::CERTS, Phase::CERTIFICATE),
+    kept(&sans::served::ABOUT),
+    reversed(&sans::served::RESTART, RESTART),
+    reversed(&sans::settings::ABOUT, Phase::CERTIFICATE),
+    reversed(&transition::files::ABOUT, FILES),
+    reversed(&transition::objects::ABOUT, Phase::WORKERS),
+    kept(&transition::pods::ABOUT),
+    reversed(&transition::record::BEGIN, FILES),
+    kept(&transition::record::FINISH),
+    kept(&transition::restart::READERS),
+    kept(&transition::restart::TOKENS),
+    kept(&transition::verify::ABOUT),
     reversed(&verify::ABOUT, Phase::WORKERS),
 ];
 

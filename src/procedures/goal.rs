@@ -49,6 +49,11 @@ procedures! {
     Repair,
     Rebuild,
     VerifyBackup,
+    Sans,
+    Extend,
+    Rotate,
+    FollowAddresses,
+    Refresh,
 }
 
 impl Goal {

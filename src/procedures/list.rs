@@ -65,6 +65,11 @@ impl Steps {
         self.extend([on_cluster_as(S::ABOUT, &self.cx, step)])
     }
 
+    /// Like [`Self::on_host_as`], for a step on the whole cluster.
+    pub(super) fn on_cluster_as(&mut self, about: &'static About, step: impl StepOn<Cluster>) -> &mut Self {
+        self.extend([on_cluster_as(about, &self.cx, step)])
+    }
+
     pub(super) fn on_host<S: StepOn<Node>>(&mut self, node: &Node, step: S) -> &mut Self {
         self.on_host_as(S::ABOUT, node, step)
     }

@@ -1,6 +1,7 @@
 //! Procedures: what banister can do to a cluster. Each one has its own file with its steps and all of its rules, and
 //! [`prepare`] makes a run of it.
 
+mod addresses;
 mod backup;
 mod backup_dir;
 pub mod catalog;
@@ -8,6 +9,7 @@ mod clients;
 mod defrag;
 mod edits;
 mod examination;
+mod extend;
 mod external_etcd;
 mod goal;
 pub mod history;
@@ -22,17 +24,23 @@ mod phases;
 mod procedure;
 mod profile;
 mod rebuild;
+mod refresh;
 mod renew;
 mod repair;
 mod restore;
+mod rotate;
 mod run;
 mod run_logs;
+mod sans;
+mod transition;
 mod undo;
 mod verify_backup;
 
+pub use addresses::FollowAddresses;
 pub use backup::BackUp;
 pub use defrag::Defrag;
 pub use examination::Examination;
+pub use extend::Extend;
 pub use goal::Goal;
 pub use list::Steps;
 pub use masters::Masters;
@@ -40,10 +48,13 @@ pub use named_change::NamedChange;
 pub use procedure::Procedure;
 pub use profile::{Listing, Nature, Profile, Urgency};
 pub use rebuild::Rebuild;
+pub use refresh::Refresh;
 pub use renew::Renew;
 pub use repair::Repair;
 pub use restore::Restore;
+pub use rotate::{Rotate, RoundChoice};
 pub use run::{Prepared, Task, Workplace, operator_name, prepare};
 pub use run_logs::{RoutineLogs, RunLogDir, RunLogs};
+pub use sans::Sans;
 pub use undo::Undo;
 pub use verify_backup::VerifyBackup;

@@ -64,6 +64,9 @@ pub enum Next {
 pub enum Form {
     /// Names and addresses.
     NewMasters(Edit),
+    Sans {
+        is_removal: bool,
+    },
     Endpoint {
         edit: Edit,
         /// Whether [`Self::NewMasters`] follows.
@@ -129,6 +132,7 @@ impl Form {
             Self::NewMasters(edit) => Edit::adding(typed, None)
                 .map(|new| Next::edited(Edit { add: new.add, ..edit.clone() }))
                 .ok_or_else(|| tr!("Enter a short name and an IP address, such as: master04 10.0.0.14")),
+            Self::Sans { is_removal } => super::Sans::typed(typed, *is_removal).map(Next::plan),
             Self::Endpoint { edit, is_replacement } => edit
                 .with_endpoint(typed)
                 .map(if *is_replacement { Next::new_masters } else { Next::edited })

@@ -34,6 +34,11 @@ pub trait Procedure: Send + Sync {
         None
     }
 
+    /// Why its `begun` steps must not be rolled back now, beyond the rules of the guard.
+    fn undo_blockers<'a>(&'a self, _: &'a Ctx, _begun: &'a [Begun]) -> BoxFuture<'a, Vec<Finding>> {
+        Box::pin(async { Vec::new() })
+    }
+
     /// The procedure that must come first in this state of the cluster. `local_dir` has the backups on this machine.
     fn instead(&self, _: &Checked, _local_dir: &std::path::Path) -> Option<Goal> {
         None

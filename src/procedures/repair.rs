@@ -27,6 +27,7 @@ use crate::{
         Ctx, certs,
         repair::{files, member, services, verify},
         restore::{rejoin::Rejoin, replace},
+        transition,
     },
 };
 
@@ -238,6 +239,8 @@ impl Repair {
                 return Examination { decision: Some(Arc::new(Round::Renew)), ..examination };
             }
             Stage::Restore => return delegate(self.restore(checked).into(), checked, workplace).await,
+            Stage::FollowAddresses => return delegate(super::FollowAddresses.into(), checked, workplace).await,
+            Stage::ExtendCas => return delegate(super::Extend::default().into(), checked, workplace).await,
             Stage::Defrag => return delegate(Defrag::default().into(), checked, workplace).await,
             Stage::Reinstall => return delegate(Masters.into(), checked, workplace).await,
         };
@@ -323,6 +326,6 @@ impl Procedure for Repair {
     }
 
     fn result_steps(&self) -> &'static [About] {
-        &[files::ABOUT, services::ABOUT, replace::ABOUT, verify::ABOUT]
+        &[files::ABOUT, services::ABOUT, replace::ABOUT, transition::record::FINISH, verify::ABOUT]
     }
 }

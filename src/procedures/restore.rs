@@ -247,18 +247,23 @@ impl Procedure for Restore {
         Box::pin(async move {
             let remote = Reader::new(workplace.remote.clone());
             let all = (*checked.cluster).clone().adding(|_| false);
-            let ca = Identity::read(&all, &checked.observed, &remote).await.ca;
+            let transitions = checked.observed.transitions();
+            let ca = &Identity::read(&all, &checked.observed, &remote).await.ca | &transitions.rotated_keys();
             let name = BackupName { at: workplace.now(), procedure: restore::ID.into(), hosts: Vec::new() };
             let Some(recovery) = restore::examine(checked, &remote, &self.0, &workplace.backups, &ca, name).await
             else {
                 return Examination::default();
             };
             let of_backup = rebuild::read_cas(&checked.cluster, &remote, recovery.first().host()).await;
+            let mut then = needs_apply(&checked.cluster, &recovery).then(|| Goal::from(Masters));
+            if transitions.serial > 0 && recovery.has_kubernetes() {
+                then = Some(super::Refresh { then: then.map(Box::new) }.into());
+            }
             Examination {
                 mandate: mandate(&recovery, Cas::Also(of_backup.into_iter().flatten().chain(ca).collect())),
                 backup_name: Some(recovery.name.clone()),
                 must_be_off: recovery.lost.iter().map(|lost| lost.name.clone()).collect(),
-                then: needs_apply(&checked.cluster, &recovery).then(|| Masters.into()),
+                then,
                 decision: Some(Arc::new(recovery)),
                 delegate: None,
             }

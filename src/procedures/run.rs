@@ -157,6 +157,17 @@ fn list_steps(
 }
 
 impl Prepared {
+    /// Everything that blocks the run before its first change.
+    pub async fn blockers(&self) -> Vec<Finding> {
+        let mut blockers = crate::engine::blockers_at_start(&self.steps).await;
+        if self.steps.is_empty() {
+            blockers.extend(self.goal.refusal(&self.cx));
+        } else if self.goal.is_undo() {
+            blockers.extend(Goal::of_backup(&self.cx.backup_name).undo_blockers(&self.cx, &self.earlier).await);
+        }
+        blockers
+    }
+
     /// Starts the run log, and creates the engine for [`Self::steps`].
     pub fn engine(
         &self,

@@ -338,6 +338,11 @@ impl HostReader<'_> {
         Ok(out.text().lines().filter_map(|line| line.trim().parse().ok()).collect())
     }
 
+    /// The old and the new address of each [`Do::Redirect`](super::Do::Redirect) for this port.
+    pub async fn redirects(self, port: u16) -> Result<Vec<(IpAddr, IpAddr)>> {
+        Ok(super::script::redirect::parse(&self.ok(&Look::Redirects).await?.text(), port))
+    }
+
     pub async fn firewall_rules(self) -> Result<Rules> {
         Ok(Rules::parse(&self.ok(&Look::FirewallRules).await?.text()))
     }

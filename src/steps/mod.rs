@@ -1,7 +1,9 @@
 //! The steps of all procedures, grouped by what they change.
 
+pub mod addresses;
 pub mod backup;
 pub mod balancers;
+pub mod ca;
 pub mod calico;
 pub mod certs;
 pub mod clients;
@@ -18,7 +20,9 @@ pub mod rebuild;
 pub mod repair;
 pub mod restore;
 mod safety;
+pub mod sans;
 pub mod step;
+pub mod transition;
 pub mod verify;
 
 pub use context::Ctx;

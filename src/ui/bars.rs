@@ -209,6 +209,8 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
                 None => tr!("New masters, as NAME ADDRESS, NAME ADDRESS:"),
                 Some(old) => tr!("New master for {old}, as NAME ADDRESS:", old),
             },
+            Field::Form(Form::Sans { is_removal: false }) => tr!("Names or addresses to add:"),
+            Field::Form(Form::Sans { is_removal: true }) => tr!("Names or addresses to remove:"),
             Field::Form(Form::Endpoint { .. }) => tr!("New endpoint, as NAME:PORT or ADDRESS:PORT:"),
             Field::Name(word) => tr!("Type {word} to approve:", word),
             Field::Quit => tr!("To quit with an unknown result, type {word}:", word = LEAVE),

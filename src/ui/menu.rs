@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// How many items can have a digit.
-const DIGITS: usize = 10;
+pub(super) const DIGITS: usize = 10;
 
 /// The key of the item at a place. As on the keyboard, 0 follows 9.
 pub(super) fn digit(place: usize) -> String {

@@ -37,7 +37,10 @@ pub fn fix(model: &Model, finding: &Finding) -> String {
     }
     let Some(remedy) = finding.remedy.filter(|_| model.list.is_none()) else { return finding.fix.clone() };
     let offers = offers(model);
-    let line = |at: usize| format!("{} “{}”", at + 1, offers[at].title);
+    let line = |at: usize| {
+        let digit = if at < super::menu::DIGITS { super::menu::digit(at) + " " } else { String::new() };
+        format!("{digit}“{}”", offers[at].title)
+    };
     let is_it = |offer: &Offer| matches!(offer.next(), Some(Next::Plan(intent)) if intent.goal.profile().remedy == Some(remedy));
     let position = match remedy {
         // The first line replaces a dead master, or rejoins an empty one.

@@ -45,6 +45,13 @@ impl FreeLease {
         Some(Self { at: at.clone(), program, holder: holder_on(&lease, hostnames)?.to_owned() })
     }
 
+    pub(in crate::actions) fn shown_for(at: &ApiAt, program: Program) -> Shown {
+        let name = program.name();
+        let command =
+            format!(r#"-n kube-system patch lease {name} --type merge -p '{{"spec":{{"holderIdentity":""}}}}'"#);
+        shown(at, tr!("release the Lease of {name}, if its old process still holds it", name), [command])
+    }
+
     async fn free(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = cx.api(&self.at).await?;
         let path = path(self.program);
@@ -61,10 +68,7 @@ impl Action for FreeLease {
     }
 
     fn shown(&self) -> Shown {
-        let name = self.program.name();
-        let command =
-            format!(r#"-n kube-system patch lease {name} --type merge -p '{{"spec":{{"holderIdentity":""}}}}'"#);
-        shown(&self.at, tr!("release the Lease of {name}, if its old process still holds it", name), [command])
+        Self::shown_for(&self.at, self.program)
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {

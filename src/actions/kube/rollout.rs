@@ -29,6 +29,19 @@ impl Condition for RolledOut {
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
         let set = KubeLook::open(&observer.remote, &self.at).await?.get(&self.object).await?;
+        let Rollout { all, done } = Rollout::of(&set);
+        Ok(Vec::from_iter((done < all).then(|| tr!("{late} of {all} pods are not Ready yet", late = all - done, all))))
+    }
+}
+
+/// How many pods a workload should have, and how many of them have its current template and are Ready.
+pub struct Rollout {
+    pub all: u64,
+    pub done: u64,
+}
+
+impl Rollout {
+    pub fn of(set: &serde_json::Value) -> Self {
         let count = |field: &str| set["status"][field].as_u64().unwrap_or(0);
         let is_seen = Some(count("observedGeneration")) >= set["metadata"]["generation"].as_u64();
         let (all, updated, ready) = match set["spec"]["replicas"].as_u64() {
@@ -36,6 +49,6 @@ impl Condition for RolledOut {
             None => (count("desiredNumberScheduled"), "updatedNumberScheduled", "numberReady"),
         };
         let done = if is_seen { count(updated).min(count(ready)) } else { 0 };
-        Ok(Vec::from_iter((done < all).then(|| tr!("{late} of {all} pods are not Ready yet", late = all - done, all))))
+        Self { all, done }
     }
 }

@@ -1,7 +1,7 @@
 //! The actions of a restore.
 
 mod data;
-mod processes;
+pub(super) mod processes;
 mod register;
 mod undo;
 mod waits;

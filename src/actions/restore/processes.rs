@@ -66,7 +66,7 @@ impl Part {
     }
 
     /// An application can run the same program in a pod.
-    fn has(&self, process: &Component) -> bool {
+    pub(in crate::actions) fn has(&self, process: &Component) -> bool {
         process.program == self.program
             && match &self.starter {
                 Starter::Unit(unit) => process.runs == Runs::Unit(unit.clone()),
@@ -104,12 +104,12 @@ impl Part {
     }
 
     /// Ends the process of a static pod by hand. `--ns` spares the pods of applications, which have their own network.
-    fn kill_command(&self) -> String {
+    pub(in crate::actions) fn kill_command(&self, is_gentle: bool) -> String {
         let process = match &self.data_dir {
             Some(dir) => format!("-f {}", word(&format!("etcd .*--data-dir[= ]{dir}( |$)"))),
             None => format!("-x {}", short_name(self.program.name())),
         };
-        let signal = if self.program == Program::Etcd { "TERM" } else { "KILL" };
+        let signal = if is_gentle || self.program == Program::Etcd { "TERM" } else { "KILL" };
         format!("pkill -{signal} --ns 1 --nslist net {process}")
     }
 
@@ -120,7 +120,7 @@ impl Part {
     }
 }
 
-fn names<'a>(parts: impl IntoIterator<Item = &'a Part>) -> String {
+pub(in crate::actions) fn names<'a>(parts: impl IntoIterator<Item = &'a Part>) -> String {
     let programs: std::collections::BTreeSet<_> = parts.into_iter().map(|part| part.program).collect();
     programs.iter().map(|program| program.name().trim_start_matches("kube-")).collect::<Vec<_>>().join(", ")
 }
@@ -143,7 +143,7 @@ impl Halt {
     pub(super) fn short(&self) -> Vec<ShortCommand> {
         let mut commands = ShortCommand::of(&self.host, self.ops());
         let pods = self.parts.iter().filter(|part| part.kubelet().is_some());
-        commands.extend(pods.map(|part| ShortCommand::on(&self.host, part.kill_command())));
+        commands.extend(pods.map(|part| ShortCommand::on(&self.host, part.kill_command(false))));
         commands
     }
 

@@ -105,6 +105,12 @@ pub enum Command {
     Replace(super::ReplaceArgs),
     /// Renew certificates on all hosts, even if they have already expired
     Renew(RenewArgs),
+    /// Add or remove names in the apiserver certificates
+    #[command(subcommand)]
+    San(super::SanCommand),
+    /// Extend the CAs, or rotate them and the service account key
+    #[command(subcommand)]
+    Ca(super::CaCommand),
     /// Free up space in etcd, and clear its NOSPACE alarm
     Defrag(super::DefragArgs),
     /// Restore etcd from a surviving member, a snapshot or a backup after quorum is lost

@@ -42,6 +42,15 @@ pub(super) fn of(command: &str) -> String {
             example(trs!("Renew the certificates that expire within 90 days"), "renew prod --within 90d"),
             example(trs!("Preview the change"), "renew root@10.0.0.11 --all --dry-run"),
         ],
+        "san" => vec![
+            example(trs!("Make the API reachable under a new name"), "san add prod api.example.com 10.0.0.10"),
+            example(trs!("Preview the change"), "san remove prod old.example.com --dry-run"),
+        ],
+        "ca" => vec![
+            example(trs!("Make the CAs last ten more years"), "ca extend prod"),
+            example(trs!("Begin to replace all keys, and pause after the first round"), "ca rotate prod --round trust"),
+            example(trs!("Replace only the key that signs tokens"), "ca rotate prod --only service-account"),
+        ],
         "repair" => vec![
             example(trs!("Find the cause of an outage, and fix it step by step"), "repair root@10.0.0.11"),
             example(trs!("Preview the change"), "repair prod --dry-run"),

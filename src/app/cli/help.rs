@@ -17,7 +17,7 @@ pub(super) fn asked(args: impl IntoIterator<Item = String>) -> Option<Lang> {
 
 /// Adds the examples, groups the flags, and translates all help texts. clap's own error messages stay English.
 pub(super) fn with_help(command: Command) -> Command {
-    let mut command = arranged(command);
+    let mut command = arranged(command, None);
     if lang::current() == Lang::English {
         return command;
     }
@@ -26,8 +26,11 @@ pub(super) fn with_help(command: Command) -> Command {
     translated(command)
 }
 
-fn arranged(command: Command) -> Command {
-    let examples = examples::of(command.get_name());
+/// The commands of a `group`, such as `ca`, share its examples.
+fn arranged(command: Command, group: Option<&str>) -> Command {
+    let name = group.unwrap_or(command.get_name()).to_owned();
+    let examples = examples::of(&name);
+    let group = (name != "banister").then_some(name.as_str());
     let file = if command.get_name() == "replay" { "FILE" } else { "CLUSTER" };
     command
         .help_template(trs!("{about-with-newline}\n{before-help}Usage: {usage}\n\n{all-args}{after-help}"))
@@ -38,7 +41,7 @@ fn arranged(command: Command) -> Command {
             let heading = heading(&arg);
             arg.help(help).help_heading(heading).hide_possible_values(true).hide_default_value(true)
         })
-        .mut_subcommands(arranged)
+        .mut_subcommands(|command| arranged(command, group))
 }
 
 /// `None` for the arguments and the main flags of a command, which come first.

@@ -28,6 +28,8 @@ impl Command {
             | Self::Repair(super::RepairArgs { run, .. })
             | Self::Restore(RestoreArgs { run, .. })
             | Self::Practice(PracticeArgs { run, .. }) => Some(run),
+            Self::San(command) => Some(&command.target().run),
+            Self::Ca(command) => Some(&command.target().run),
             _ => self.change_args().map(|args| &args.apply.run),
         }
     }

@@ -12,7 +12,7 @@ use crate::{
         address,
         cli::{
             ApplyArgs, BackupArgs, Cli, Command, OnFailure, Output, PlanArgs, PracticeArgs, RenewArgs, ReportArgs,
-            UndoArgs,
+            TargetArgs, UndoArgs,
         },
         exit::{BAD_INPUT, Code, bad_input},
         inventory, mistakes,
@@ -24,7 +24,7 @@ use crate::{
     cluster::{Cluster, file},
     lang,
     practice::{Options, Scenario, build},
-    procedures::{Masters, Task, Undo},
+    procedures::{Goal, Masters, Task, Undo},
     ui::{Place, Theme},
 };
 
@@ -66,6 +66,8 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         Command::Add(args) => &args.common.apply.file,
         Command::Remove(args) => &args.common.apply.file,
         Command::Replace(args) => &args.common.apply.file,
+        Command::San(command) => &command.target().file,
+        Command::Ca(command) => &command.target().file,
         Command::Defrag(args) => &args.file,
         Command::Repair(args) => &args.file,
         Command::Restore(args) => &args.file,
@@ -159,6 +161,8 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
             run_steps(hosts, args.task(), flags, args.run.extras(theme), console).await
         }
+        Command::San(command) => run_whole(hosts, command.goal(), command.target(), theme, console).await,
+        Command::Ca(command) => run_whole(hosts, command.goal(), command.target(), theme, console).await,
         Command::Defrag(args) => {
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
             run_steps(hosts, args.task(), flags, args.run.extras(theme), console).await
@@ -187,6 +191,11 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
         // Handled above: these commands have no cluster file.
         Command::Practice(_) | Command::Replay(_) | Command::Approve(_) => Err(BAD_INPUT),
     }
+}
+
+async fn run_whole(hosts: &Hosts, goal: Goal, args: &TargetArgs, theme: Theme, console: &Console) -> Code {
+    let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+    run_steps(hosts, Task::whole(goal), flags, args.run.extras(theme), console).await
 }
 
 /// Reads a cluster file. It sets the language, unless `--lang` was given.

@@ -79,7 +79,9 @@ impl Engine {
         let review = async {
             let mut whole = first.preview().await?;
             for step in &steps[1..] {
-                whole.actions.extend(step.preview().await?.actions);
+                let plan = step.preview().await?;
+                whole.actions.extend(plan.actions);
+                whole.restarts_members(plan.stops_etcd, self.cluster.members().count());
             }
             self.review(first, &mut whole, true).await
         };

@@ -149,6 +149,10 @@ impl Review<'_> {
             Harm::Loses(what) => tr!("{host} is an etcd member, and would lose {what}", host, what),
             Harm::Stops | Harm::Restarts if member.learner => return Ok(()),
             Harm::Restarts if !member.in_quorum() => return Ok(()),
+            Harm::Restarts if self.terms.stops_etcd.contains(host) && self.terms.announces_pause => {
+                self.check_pause(member.id).await;
+                return Ok(());
+            }
             Harm::Stops | Harm::Restarts if self.terms.stops_etcd.contains(host) => {
                 self.check_quorum_without(host, &member).await;
                 return Ok(());

@@ -64,6 +64,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     clients::check(&view, &observed.endpoints);
     outages::check(&view);
     moved::check(&view);
+    super::transitions::check(&view, &observed.transitions());
     unreachable::check(&view);
     let mut unmet = surroundings::check(&view);
     unmet.extend(files::check(&view, &observed.needs(cluster)));

@@ -19,6 +19,7 @@ const EXPLAINS: &[(Code, &[Code])] = &[
             Code::MastersDiffer,
         ],
     ),
+    (Code::TransitionUnfinished, &[]),
     // Its rule chooses the nodes that it explains.
     (Code::ApiEndpointLost, &[]),
     (Code::HostNoAnswer, &[Code::EtcdMemberDown, Code::EtcdMemberUnhealthy, Code::NodeNotReady]),

@@ -174,7 +174,11 @@ fn report_due(view: &View<'_>) {
             }
         };
         let is_same = due.iter().all(|other| other.node.name == first.node.name);
-        let place = view.on(is_same.then_some(first.node)).fixed_by((!first.cert.is_ca).then_some(Remedy::Renew));
+        let place = view.on(is_same.then_some(first.node)).fixed_by(if first.cert.is_ca {
+            Remedy::ExtendCas
+        } else {
+            Remedy::Renew
+        });
         let renew = advice(view, first.cert, is_expired);
         let severity = due.iter().map(|due| due.severity).max().unwrap_or(first.severity);
         if is_expired {
@@ -200,11 +204,10 @@ fn advice(view: &View<'_>, cert: &CertInfo, is_expired: bool) -> String {
     let has_failed = |node: &&Node| view.hosts.iter().any(|host| host.name == node.name && host.seen.is_err());
     let silent = names(masters.filter(has_failed).map(|node| &node.name));
     if cert.is_ca {
-        trs!(
-            "Replace the CA manually, because banister cannot do this. It requires a bundle of the old and \
-             the new CA certificate, and two rolling restarts."
+        tr!(
+            "Run `banister ca extend {target}`. It keeps the keys, and works even if etcd and the API are down.",
+            target = view.cluster.argument()
         )
-        .into()
     } else if is_expired && !silent.is_empty() {
         tr!(
             "First run `banister renew` with the address of a reachable master; this works without \

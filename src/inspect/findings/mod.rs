@@ -33,6 +33,7 @@ pub(crate) mod outage_texts;
 mod outages;
 mod parity;
 mod surroundings;
+mod transitions;
 mod unreachable;
 mod view;
 

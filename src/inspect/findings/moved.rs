@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use super::{Code, View};
 use crate::{
     cluster::{Node, Role},
+    inspect::Remedy,
     inspect::{
         EtcdOnHost, Finding, HostSeen, Severity, Subject,
         moved::{former_address, member_with},
@@ -105,5 +106,11 @@ fn report(view: &View<'_>, node: &Node, old: IpAddr, member: Option<&Member>) {
     } else {
         advice
     };
-    view.on(node).add(Code::HostAddressChanged, if blocks { Severity::Block } else { Severity::Warn }, what, why, fix);
+    view.on(node).about(Subject::FormerAddress(old)).fixed_by(Remedy::FollowAddresses).add(
+        Code::HostAddressChanged,
+        if blocks { Severity::Block } else { Severity::Warn },
+        what,
+        why,
+        fix,
+    );
 }

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     cluster::{Cluster, Layout, Node, Role},
     formats::hosts_file,
+    inspect::transition::Record,
     remote::{Facts, FileKind, Look, Reader, RemoteError, script::processes::Program},
 };
 
@@ -90,6 +91,7 @@ impl Inspection<'_> {
             seen.has_block_of_hosts =
                 hosts.is_some_and(|text| hosts_file::block_with(&text, self.node.address).is_some());
             seen.kube = inspect_kube(self.cluster, self.node, self.remote).await?.map(Box::new);
+            seen.transitions = or_default(Record::read(self.remote, name).await)?;
             seen.calico_name = or_default(self.remote.on(name).lossy_text(Path::new(CALICO_NAME)).await)?;
         }
         Ok(seen)

@@ -7,6 +7,7 @@ use crate::{
     cluster::{Cluster, EtcdPair, Layout, Node, Role},
     formats::hosts_file,
     inspect::balancers::KEEPALIVED_CONF,
+    inspect::transition::Record,
     remote::{Look, script::processes::Program},
 };
 
@@ -62,7 +63,7 @@ pub(in crate::inspect) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Loo
     }
     looks.extend([&cluster.backup_dir, &etcd.data].map(|dir| Look::ListDir { dir: dir.clone() }));
     looks.extend([etcd.unit.clone(), kube.kubelet_unit()].map(|unit| Look::UnitState { unit }));
-    looks.extend([file(etcd.config.clone()), file(etcd.ca())]);
+    looks.extend([file(etcd.config.clone()), file(etcd.ca()), file(Record::PATH.into())]);
     looks.extend(EtcdPair::ALL.into_iter().flat_map(|pair| [file(etcd.cert(pair)), secret(etcd.key(pair))]));
     looks.extend([
         Look::EtcdVersion { bin: etcd.bin.clone() },

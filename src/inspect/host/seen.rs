@@ -134,6 +134,8 @@ pub struct HostSeen {
     pub needs: Option<Box<crate::inspect::needs::Needs>>,
     /// Why etcd cannot start with its data, if that is damaged.
     pub data_damage: Option<String>,
+    /// Its record of transitions, or the reason why that cannot be parsed. Only read on existing masters.
+    pub transitions: Option<Result<Box<crate::inspect::transition::Record>, String>>,
 }
 
 impl HostSeen {

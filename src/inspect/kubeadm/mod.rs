@@ -15,6 +15,7 @@ pub use files::{
 pub use images::{daemon_images, registry};
 pub use kubelet::KubeletSettings;
 pub use pods::{CONTROL_PLANE, is_compared_flag, is_system_mount};
+pub use sans::service_address;
 pub use settings::{Settings, kubelet_config};
 pub(super) use setup::SetupReader;
 pub use setup::{Setup, Unreachable};

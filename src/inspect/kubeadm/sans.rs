@@ -7,12 +7,8 @@ use serde_json::Value;
 use super::Settings;
 use crate::{inspect::kubelet::host_in, pki::San};
 
-fn san(name: &str) -> San {
-    name.parse().map_or_else(|_| San::Dns(name.to_lowercase()), San::Ip)
-}
-
 /// Address of the Service `kubernetes`: the first one in the first network.
-fn service_address(networks: &str) -> Option<IpAddr> {
+pub fn service_address(networks: &str) -> Option<IpAddr> {
     let (address, bits) = networks.split(',').next()?.split_once('/')?;
     let bits: u32 = bits.parse().ok()?;
     Some(match address.parse().ok()? {
@@ -26,12 +22,12 @@ impl Settings {
     pub fn sans(&self, name: &str, address: IpAddr) -> Vec<San> {
         let service = format!("kubernetes.default.svc.{}", self.or("/networking/dnsDomain", "cluster.local"));
         let names = [name, "kubernetes", "kubernetes.default", "kubernetes.default.svc", &service];
-        let mut sans: Vec<_> = names.map(san).into();
+        let mut sans: Vec<_> = names.map(San::of_host).into();
         sans.extend(service_address(self.or("/networking/serviceSubnet", "10.96.0.0/12")).map(San::Ip));
         sans.push(San::Ip(address));
-        sans.extend(self.endpoint.iter().map(|endpoint| san(&host_in(&format!("https://{endpoint}")))));
+        sans.extend(self.endpoint.iter().map(|endpoint| San::of_host(&host_in(&format!("https://{endpoint}")))));
         let further = self.all["apiServer"]["certSANs"].as_array().into_iter().flatten();
-        sans.extend(further.filter_map(Value::as_str).map(san));
+        sans.extend(further.filter_map(Value::as_str).map(San::of_host));
         sans
     }
 }

@@ -18,9 +18,7 @@ fn san(host: &str) -> San {
 }
 
 pub(super) fn covers(cert: &CertInfo, wanted: &San) -> bool {
-    let San::Dns(name) = wanted else { return cert.sans.contains(wanted) };
-    let wildcard = name.split_once('.').map(|(_, parent)| format!("*.{parent}")).unwrap_or_default();
-    cert.sans.iter().any(|own| matches!(own, San::Dns(own) if own.eq_ignore_ascii_case(name) || *own == wildcard))
+    wanted.is_covered_by(&cert.sans)
 }
 
 /// The SANs that the certificate in `path` needs, for all of its purposes.

@@ -25,6 +25,8 @@ pub enum Stage {
         files: Vec<NewFile>,
         services: Vec<Service>,
     },
+    FollowAddresses,
+    ExtendCas,
     Renew,
     Restore,
     Rejoin(Vec<Node>),
@@ -42,6 +44,8 @@ pub enum Attempt {
     Service(HostName, Program, Kick),
     Restart(HostName, Program),
     Rejoin(HostName),
+    FollowAddresses,
+    ExtendCas,
     Renew,
     Restore,
     Defrag,
@@ -61,6 +65,12 @@ impl Agenda {
         if problems.is_empty() || problems.iter().any(|one| one.is_about_no_connection()) {
             return Self::default();
         }
+        // Members at new addresses look lost, so any other remedy would be based on a wrong diagnosis.
+        if observed.all_findings().any(|one| one.remedy == Some(Remedy::FollowAddresses)) {
+            return Self(Vec::from_iter(
+                (!tried.contains(&Attempt::FollowAddresses)).then_some(Stage::FollowAddresses),
+            ));
+        }
         let files =
             Box::pin(new_files(checked, &remote.cached(), &BackupSearch { cluster, observed, dir, identity }, tried))
                 .await;
@@ -70,6 +80,7 @@ impl Agenda {
         stuck.retain(|one| !tried.contains(&Attempt::Restart(one.host.clone(), one.program)));
         let wants = |remedy| problems.iter().flat_map(|one| one.with_causes()).any(|one| one.remedy == Some(remedy));
         let mut stages = vec![Stage::Mend { files, services }];
+        stages.extend(wants(Remedy::ExtendCas).then_some(Stage::ExtendCas));
         stages.extend(wants(Remedy::Renew).then_some(Stage::Renew));
         stages.push(if members::needs_restore(checked) {
             Stage::Restore
@@ -119,7 +130,7 @@ impl Agenda {
                     fix = finding.fix
                 ),
                 // These procedures have commands of their own, which the fix names.
-                Stage::Renew | Stage::Defrag | Stage::Reinstall if self.0.len() == 1 => continue,
+                Stage::ExtendCas | Stage::Renew | Stage::Defrag | Stage::Reinstall if self.0.len() == 1 => continue,
                 // Starting the lost masters loses less.
                 Stage::Restore if !is_about_data(finding) => continue,
                 _ => tr!("Run `{command}`. It will {plan}.", command, plan = self.outline()),
@@ -130,11 +141,7 @@ impl Agenda {
 
 async fn new_files(checked: &Checked, remote: &Reader, search: &BackupSearch<'_>, tried: &Tried) -> Vec<NewFile> {
     let Checked { cluster, observed, .. } = checked;
-    let is_open = |host: &HostName, path: &PathBuf| {
-        let has_moved =
-            observed.findings.iter().any(|one| one.code == Code::HostAddressChanged && one.host.as_ref() == Some(host));
-        !has_moved && !tried.contains(&Attempt::File(host.clone(), path.clone()))
-    };
+    let is_open = |host: &HostName, path: &PathBuf| !tried.contains(&Attempt::File(host.clone(), path.clone()));
     let faults = find_faults(cluster, &observed.needs(cluster));
     let mut library = Library::read(checked, remote, search, &faults).await;
     let mut manifests = manifests::plan(checked, remote, &library).await;
@@ -175,6 +182,8 @@ impl Stage {
                 services.iter().map(|one| Attempt::Restart(one.host.clone(), one.program)).collect()
             }
             Self::Rejoin(nodes) => nodes.iter().map(|node| Attempt::Rejoin(node.name.clone())).collect(),
+            Self::FollowAddresses => [Attempt::FollowAddresses].into(),
+            Self::ExtendCas => [Attempt::ExtendCas].into(),
             Self::Renew => [Attempt::Renew].into(),
             Self::Restore => [Attempt::Restore].into(),
             Self::Defrag => [Attempt::Defrag].into(),
@@ -193,6 +202,8 @@ impl Stage {
                 written.into_iter().chain(kicks(services)).collect::<Vec<_>>().join(trs!("; then "))
             }
             Self::Restart(services) => kicks(services).join(trs!("; then ")),
+            Self::FollowAddresses => tr!("update etcd, certificates and settings for the new addresses"),
+            Self::ExtendCas => tr!("extend the CAs"),
             Self::Renew => tr!("renew the certificates"),
             Self::Restore => tr!("restore etcd from the best intact source"),
             Self::Rejoin(nodes) => tr!(
@@ -230,6 +241,8 @@ impl Stage {
                     && nodes.iter().any(|node| finding.host.as_ref() == Some(&node.name))
             }
             Self::Restore => finding.remedy == Some(Remedy::Restore) || is_about_data(finding),
+            Self::FollowAddresses => matches!(finding.remedy, Some(Remedy::FollowAddresses | Remedy::Restore)),
+            Self::ExtendCas => finding.remedy == Some(Remedy::ExtendCas),
             Self::Renew => finding.remedy == Some(Remedy::Renew),
             Self::Defrag => finding.remedy == Some(Remedy::Defrag),
             Self::Reinstall => finding.remedy == Some(Remedy::Rejoin),

@@ -22,7 +22,8 @@ const SYMPTOMS: [Code; 12] = [
 ];
 
 /// The other warnings that describe a fault, and not a risk.
-const FAULTS: [Code; 11] = [
+const FAULTS: [Code; 12] = [
+    Code::HostAddressChanged,
     Code::NodeRoleMissing,
     Code::KubeadmAdmins,
     Code::HostNoAnswer,

@@ -5,11 +5,13 @@ use std::{collections::BTreeMap, iter::once, net::SocketAddr};
 use super::Done;
 use crate::{
     cluster::HostName,
+    practice::units,
     practice::{
         balancers,
         kube::{kubelet, process},
         world::World,
     },
+    remote::op::UnitVerb,
     remote::{
         op::sha256_hex,
         script::processes::{Process, Program},
@@ -97,4 +99,16 @@ fn text(process: &Process) -> String {
     let env = env.iter().map(|(name, value)| format!("env {name}={value}\n"));
     let head = format!("process {pid} {start} {}\ncgroup {cgroup}\n", program.name());
     once(head).chain(ports).chain(args).chain(env).collect()
+}
+
+pub fn restart(world: &mut World, name: &HostName, unit: Option<&str>, pid: u32, start: u64) {
+    let Some(unit) = unit else { return process::kill(world, name, |one| one.pid == pid && one.start == start) };
+    if world
+        .hosts
+        .get(name)
+        .and_then(|host| host.units.get(unit))
+        .is_some_and(|state| state.pid == pid && state.start == start)
+    {
+        units::systemctl(world, name, UnitVerb::Restart, unit);
+    }
 }

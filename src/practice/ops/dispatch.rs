@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     cluster::HostName,
+    practice::host::Redirect,
     practice::{balancers, etcd::tools, kube, units, world::World},
     remote::{Do, Look, Op, Put, op::UnitVerb},
 };
@@ -48,6 +49,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::UnitState { unit } => Done::out(units::show(host, unit)),
         Look::UnitLog { unit, lines } => look::journal(host, unit, *lines),
         Look::PortsMissing { ports } => firewall::missing(host, ports),
+        Look::Redirects => firewall::redirects(host),
         Look::FirewallRules => firewall::rules(host),
         Look::FindPrograms { programs } => package::find(world, host, programs),
         Look::KubeadmPhases => kube::kubeadm::phases(host),
@@ -123,6 +125,8 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
             return tools::snapshot_trial(host, bin, path, scratch);
         }
         Do::EndContainer { container } => holders::end(world, name, container),
+        Do::RestartProcess { unit, pid, start, .. } => components::restart(world, name, unit.as_deref(), *pid, *start),
+        &Do::Redirect { old, new, port, is_on } => firewall::set_redirect(host, Redirect { old, new, port }, is_on),
         Do::RestartContainer { container } => container::restart(world, name, container)?,
         Do::UnparkManifest { manifest } => container::unpark(host, manifest)?,
         Do::StopPods => pods::stop_all(world, name),
@@ -153,6 +157,19 @@ fn run_put(world: &mut World, name: &HostName, op: &Put, input: &[u8]) -> Result
     match op {
         Put::WriteFile { path, content, mode, owner, backup } => {
             files::write(host, path, content.bytes(), *mode, owner, &content.sha256(), backup.as_deref())?;
+        }
+        Put::WriteFiles { files } => {
+            for file in files {
+                files::write(
+                    host,
+                    &file.path,
+                    file.content.bytes(),
+                    file.mode,
+                    &file.owner,
+                    &file.content.sha256(),
+                    Some(&file.backup),
+                )?;
+            }
         }
         Put::ReceiveFile { path, mode, owner, sha256, backup } => {
             files::write(host, path, input, *mode, owner, sha256, backup.as_deref())?;

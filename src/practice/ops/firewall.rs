@@ -5,7 +5,9 @@ use std::path::Path;
 use super::Done;
 use crate::{
     cluster::HostName,
+    practice::host::Redirect,
     practice::{host::Host, units, world::World},
+    remote::script::redirect,
     remote::{
         op::{Owner, UnitVerb},
         script::firewall::{Protections, Rule, Setting},
@@ -124,4 +126,14 @@ pub fn set_rules(host: &mut Host, rules: &[Rule], is_added: bool) -> Result<(), 
         }
     }
     Ok(())
+}
+
+pub fn redirects(host: &Host) -> Done {
+    let rules = host.redirects.iter().map(|one| format!("-A {}\n", redirect::rule(one.old, one.new, one.port)));
+    Done::out(["-P OUTPUT ACCEPT\n".to_owned()].into_iter().chain(rules).collect::<String>())
+}
+
+pub fn set_redirect(host: &mut Host, redirect: Redirect, is_on: bool) {
+    host.redirects.retain(|known| *known != redirect);
+    host.redirects.extend(is_on.then_some(redirect));
 }

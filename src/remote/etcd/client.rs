@@ -238,6 +238,14 @@ impl EtcdApi {
         self.ask(&route, "member remove", wait, |mut c| async move { c.member_remove(id).await }).await.map(drop)
     }
 
+    /// Gives a member new peer URLs. This needs quorum.
+    pub async fn update(&self, id: u64, peer_urls: Vec<String>) -> Result<(), EtcdError> {
+        let seen = self.look().await?;
+        let route = self.route_for(&seen, leader_in(&seen))?;
+        let call = |mut c: Client| async move { c.member_update(id, peer_urls).await };
+        self.ask(&route, "member update", self.change_within, call).await.map(drop)
+    }
+
     /// Moves the leadership to a voter. Only the leader can do this, so the request goes to the leader. Does nothing if
     /// `to` already leads.
     pub async fn move_leader(&self, to: u64) -> Result<(), EtcdError> {

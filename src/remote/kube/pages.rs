@@ -50,6 +50,14 @@ impl KubeLook {
         Ok(listing)
     }
 
+    /// Like [`Self::list`], for a kind that this version of Kubernetes may not have.
+    pub async fn list_any<T>(&self, path: &str, read: fn(&Value) -> Option<T>) -> Result<Vec<T>, KubeError> {
+        match self.list(path, read).await {
+            Err(KubeError::Refused { status: 404, .. }) => Ok(Vec::new()),
+            result => result,
+        }
+    }
+
     /// Like [`Self::begin_list`], with all pages.
     pub async fn list<T>(&self, path: &str, read: fn(&Value) -> Option<T>) -> Result<Vec<T>, KubeError> {
         self.begin_list(path, read).await?.finish(self).await

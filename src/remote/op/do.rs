@@ -82,6 +82,8 @@ pub enum Do {
     OpenPorts { ports: Vec<u16> },
     /// Undoes [`Do::OpenPorts`].
     ClosePorts { ports: Vec<u16> },
+    /// Adds or removes a NAT rule that sends this host's connections to a TCP port of `old` to `new` instead. A reboot removes it.
+    Redirect { old: IpAddr, new: IpAddr, port: u16, is_on: bool },
     /// Installs packages in exactly these versions, if possible without starting their services.
     InstallPackages { manager: Manager, packages: Vec<Package> },
     /// Removes packages if they are installed; keeps their configuration.
@@ -128,6 +130,9 @@ pub enum Do {
     /// process of the program runs, for at most `seconds`, and renames it back, even if the wait fails. This is one script
     /// on the host, so that a broken connection cannot leave a master without its apiserver.
     RestartPod { manifest: PathBuf, program: Program, seconds: u64 },
+    /// Ends a process, so that kubelet or its `unit` starts a new one. It is killed after `grace` seconds, because open watches
+    /// would keep it for a minute. Does nothing if the ID has another `start` by now.
+    RestartProcess { program: Program, unit: Option<String>, pid: u32, start: u64, grace: u32 },
     /// Renames a manifest back if it still has its dot name, for example because the host lost power during a restart.
     UnparkManifest { manifest: PathBuf },
     /// Stops and removes all containers that kubelet created, also those of static pods, and unmounts their volumes: a
@@ -177,6 +182,7 @@ impl Do {
             Self::Restore { part } => part.deadline(),
             Self::SnapshotTrial { .. } => super::TRIAL_DEADLINE,
             Self::RestartPod { seconds, .. } => seconds + 30,
+            Self::RestartProcess { grace, .. } => u64::from(*grace) + 60,
             Self::RestartContainer { .. } => 90,
             Self::Systemctl { .. } | Self::FirewallOff(_) | Self::OpenPorts { .. } | Self::ClosePorts { .. } => 120,
             Self::StartBalancer { .. } | Self::StopBalancer { .. } => 180,
@@ -266,6 +272,11 @@ impl Do {
                 manifest = manifest.display()
             ),
             Self::UnparkManifest { manifest } => tr!("rename {manifest} back", manifest = manifest.display()),
+            Self::RestartProcess { program, .. } => tr!("restart {name}", name = program.name()),
+            Self::Redirect { old, new, port, is_on: true } => {
+                tr!("redirect port {port} of {old} to {new}", port, old, new)
+            }
+            Self::Redirect { old, .. } => tr!("remove the redirect of {old}", old),
             Self::StopPods => trs!("stop and remove all containers that kubelet created").into(),
             Self::PullImage { image, .. } => tr!("pull image {image}", image),
             Self::RemoveImage { image, .. } => tr!("remove image {image}", image),

@@ -134,6 +134,9 @@ impl Do {
             Self::SnapshotSave { path, .. } | Self::Link { path, .. } => Effect::writes(path, None),
             Self::EndContainer { container } => Effect::Restarts(Service::Container(container.name.clone())),
             Self::RestartContainer { container } => Effect::Restarts(Service::Container(container.clone())),
+            Self::RestartProcess { program, unit, .. } => {
+                Effect::Restarts(unit.clone().map_or(Service::Pod(*program), Service::Unit))
+            }
             Self::RestartPod { program, .. } => Effect::Restarts(Service::Pod(*program)),
             Self::Restore { part } => part.effect(),
             Self::StopPods => Effect::Stops(Service::AllPods),
@@ -152,6 +155,7 @@ impl Do {
             | Self::PullImage { .. }
             | Self::StartBalancer { .. }
             | Self::SetNonlocalBind { .. }
+            | Self::Redirect { .. }
             | Self::AcquireLock { .. }
             | Self::RenewLock { .. }
             | Self::ReleaseLock { .. } => Effect::Adds,
@@ -169,6 +173,9 @@ impl Put {
         };
         match self {
             Self::WriteFile { path, content, backup, .. } => vec![writes(path, content.sha256(), backup.as_ref())],
+            Self::WriteFiles { files } => {
+                files.iter().map(|file| writes(&file.path, file.content.sha256(), Some(&file.backup))).collect()
+            }
             Self::ReceiveFile { path, sha256, backup, .. } => vec![writes(path, sha256.clone(), backup.as_ref())],
             Self::ReloadNginx { container, path, content, backup, .. } => {
                 let restarts = Effect::Restarts(Service::Container(container.clone()));

@@ -22,7 +22,7 @@ pub use content::{Content, SecretBytes, sha256_of};
 pub use r#do::Do;
 pub use effect::{Effect, Service};
 pub use look::Look;
-pub use put::Put;
+pub use put::{FileWrite, Put};
 pub use restore::{FirstMember, RestoreOp, TRIAL_DEADLINE, staged};
 pub(super) use words::list;
 

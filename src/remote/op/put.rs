@@ -5,6 +5,16 @@ use std::path::PathBuf;
 use super::{Balancer, Content, Owner, SecretBytes, words::octal};
 use crate::remote::script::tree::staging;
 
+/// One file of [`Put::WriteFiles`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FileWrite {
+    pub path: PathBuf,
+    pub content: Content,
+    pub mode: u32,
+    pub owner: Owner,
+    pub backup: PathBuf,
+}
+
 /// An operation with content, which can be secret. So it has no `Serialize`: it can't get into the run log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Put {
@@ -12,7 +22,10 @@ pub enum Put {
     /// and mode, syncs it to disk and renames it. If the path is a link, writes its target. Fails if the link does not
     /// belong to root, or if everyone can write the file. First copies the old file to `backup`, unless that exists.
     WriteFile { path: PathBuf, content: Content, mode: u32, owner: Owner, backup: Option<PathBuf> },
-    /// The same with the content from standard input; verifies its sha256 (lower-case hex) before the rename.
+    /// [`Put::WriteFile`] for several files. All content arrives before the first write, and a lost connection does not stop
+    /// the rest, so a certificate is not left beside the wrong key.
+    WriteFiles { files: Vec<FileWrite> },
+    /// [`Put::WriteFile`] with the content from standard input; verifies its sha256 (lower-case hex) before the rename.
     ReceiveFile { path: PathBuf, mode: u32, owner: Owner, sha256: String, backup: Option<PathBuf> },
     /// Unpacks the stream of [`Look::PackTree`](super::Look::PackTree) from standard input to a new [`staging`]
     /// directory next to `path`.
@@ -42,7 +55,7 @@ impl Put {
         match self {
             Self::WriteFile { .. } => 60,
             Self::TestNginx { .. } | Self::ReloadNginx { .. } | Self::ReloadBalancer { .. } => 90,
-            Self::ReceiveFile { .. } => 600,
+            Self::ReceiveFile { .. } | Self::WriteFiles { .. } => 600,
             Self::UnpackTree { .. } => 1800,
         }
     }
@@ -62,6 +75,7 @@ impl Put {
             Self::ReloadBalancer { balancer, path, .. } => {
                 tr!("write and test {path}, and reload {name}", path = path.display(), name = balancer.name())
             }
+            Self::WriteFiles { files } => tr!("write {n} file" | "write {n} files" % files.len()),
             Self::UnpackTree { path } => tr!("unpack into {root}", root = staging(path).display()),
             Self::TestNginx { container, file, .. } => {
                 tr!("nginx -t on the new {file}, in the image of {container}", file = file.display(), container)
@@ -74,6 +88,10 @@ impl Put {
             Self::WriteFile { content, .. }
             | Self::ReloadNginx { content, .. }
             | Self::ReloadBalancer { content, .. } => Some(SecretBytes::new(content.bytes().to_vec())),
+            Self::WriteFiles { files } => {
+                let lines = files.iter().map(|file| data_encoding::BASE64.encode(file.content.bytes()) + "\n");
+                Some(SecretBytes::new(lines.chain(["end.\n".into()]).collect::<String>().into_bytes()))
+            }
             Self::TestNginx { content, .. } => Some(SecretBytes::new(content.clone().into_bytes())),
             Self::ReceiveFile { .. } | Self::UnpackTree { .. } => None,
         }

@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{Script, as_words, script, shell::NOT_THERE};
-use crate::remote::op::Owner;
+use crate::remote::op::{FileWrite, Owner};
 
 /// The start of a script that replaces this file.
 pub(super) fn target(path: &Path) -> Script {
@@ -26,6 +26,22 @@ pub fn link(path: &Path, target: &Path) -> String {
 
 pub fn write_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: Option<&Path>) -> String {
     new_file(path, mode, owner, sha256, backup).then(script!("write-file.sh")).render()
+}
+
+pub fn write_files(files: &[FileWrite]) -> String {
+    let one = script!("lib/paths.sh", "lib/target.sh", "receive-file.sh", "write-file.sh").render();
+    let rows = files.iter().zip(1_u32..).map(|(FileWrite { path, content, mode, owner, backup }, line)| {
+        [
+            line.to_string(),
+            path.display().to_string(),
+            format!("{mode:04o}"),
+            owner.to_string(),
+            content.sha256(),
+            backup.display().to_string(),
+        ]
+    });
+    let all = script!("write-files.sh").each("each_file", rows).render();
+    format!("write_file() (\ntarget=$1 mode=$2 owner=$3 sha256=$4 backup=$5\n{one}\n)\n{all}")
 }
 
 /// [`write_file`] before its rename: the file is `new` in the current directory.

@@ -18,6 +18,7 @@ pub mod package;
 pub mod pod_log;
 pub mod processes;
 pub mod proxy;
+pub mod redirect;
 pub mod restore;
 #[cfg(test)]
 pub(super) mod samples;

@@ -166,6 +166,11 @@ pub fn parse_processes(text: &str) -> Vec<Process> {
     found
 }
 
+/// The script of [`Do::RestartProcess`](crate::remote::Do::RestartProcess). A preview has words in place of the numbers.
+pub fn restart(unit: Option<&str>, pid: &str, start: &str, grace: u32) -> String {
+    script!("end-process.sh").optional("unit", unit).word("pid", pid).word("start", start).word("grace", grace).render()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

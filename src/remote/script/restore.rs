@@ -126,5 +126,5 @@ pub fn write_revision(data: &Path, offset: &str, revision: i64) -> String {
 /// A preview has words in place of the numbers.
 pub fn end_process(program: Program, pid: &str, start: &str) -> String {
     let grace = if program == Program::Etcd { ETCD_ENDS } else { 0 };
-    script!("end-process.sh").word("pid", pid).word("start", start).word("grace", grace).render()
+    super::processes::restart(None, pid, start, grace)
 }

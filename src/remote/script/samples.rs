@@ -113,6 +113,7 @@ impl Setup {
             FollowLog { unit: word(), lines: 5 },
             PortsMissing { ports: self.list([22, 2379]) },
             FirewallRules,
+ Redirects,
             Proxies,
             FindPrograms { programs: words() },
             KubeadmPhases,
@@ -207,6 +208,8 @@ impl Setup {
                 backup: path("kept/file"),
                 balancer: self.optional(self.balancer()),
             },
+            RestartProcess { program: Program::Etcd, unit: self.optional(word()), pid: 7, start: 9, grace: 3 },
+            Redirect { old: [10, 0, 0, 1].into(), new: [10, 0, 0, 2].into(), port: 2380, is_on: self.is_full },
             SetNonlocalBind { is_ipv6: self.is_full, is_on: true },
             AcquireLock { holder: holder(), lease: 60, over: self.optional(Over { run: "other".into(), dead: true }) },
             RenewLock { holder: holder(), lease: 60 },
@@ -223,6 +226,15 @@ impl Setup {
             ReceiveFile { path: path("new"), mode, owner: Owner::root(), sha256: content().sha256(), backup: backup() },
             UnpackTree { path: path("dir") },
             TestNginx { container: word(), file: path("file"), content: "new".into() },
+            WriteFiles {
+                files: vec![crate::remote::op::FileWrite {
+                    path: path("file"),
+                    content: content(),
+                    mode,
+                    owner: Owner::root(),
+                    backup: path("kept/file"),
+                }],
+            },
             ReloadNginx {
                 container: word(),
                 path: path("file"),

@@ -95,6 +95,7 @@ impl Look {
                 script!("follow-log.sh").word("unit", unit).word("lines", lines).render()
             }
             Self::PortsMissing { ports } => firewall::ports_missing(ports),
+            Self::Redirects => super::redirect::LIST.into(),
             Self::FirewallRules => firewall::read_rules(),
             Self::Proxies => proxy::script(),
             Self::FindPrograms { programs } => package::find(programs),
@@ -198,6 +199,10 @@ impl Do {
             Self::PauseServer { balancer, path, server } => balancer::pause_server(balancer, path, server),
             Self::ResumeServer { balancer } => balancer::resume_server(balancer),
             Self::RestoreBalancerFile { path, backup, balancer } => balancer::restore(path, backup, balancer.as_ref()),
+            Self::RestartProcess { unit, pid, start, grace, .. } => {
+                processes::restart(unit.as_deref(), &pid.to_string(), &start.to_string(), *grace)
+            }
+            Self::Redirect { old, new, port, is_on } => super::redirect::script(*old, *new, *port, *is_on),
             Self::SetNonlocalBind { is_ipv6, is_on } => {
                 format!("echo {} > {}", u8::from(*is_on), qp(&balancer::nonlocal_bind(*is_ipv6)))
             }
@@ -214,6 +219,7 @@ impl Put {
             Self::WriteFile { path, content, mode, owner, backup } => {
                 files::write_file(path, *mode, owner, &content.sha256(), backup.as_deref())
             }
+            Self::WriteFiles { files } => files::write_files(files),
             Self::ReceiveFile { path, mode, owner, sha256, backup } => {
                 files::write_file(path, *mode, owner, sha256, backup.as_deref())
             }

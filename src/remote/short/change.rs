@@ -1,5 +1,6 @@
 //! Short forms of the operations that change a host.
 
+use crate::remote::script::redirect;
 use std::path::Path;
 
 use super::{
@@ -108,6 +109,12 @@ impl Do {
             Self::ResumeServer { balancer } => balancer::reload(balancer),
             Self::RestoreBalancerFile { path, backup, balancer } => {
                 return [restore_file(path, backup)].into_iter().chain(balancer.iter().map(balancer::reload)).collect();
+            }
+            Self::RestartProcess { unit: Some(unit), .. } => format!("systemctl restart {}", operand(unit)),
+            Self::RestartProcess { pid, .. } => format!("kill {pid}"),
+            Self::Redirect { old, new, port, is_on } => {
+                let verb = if *is_on { "-I" } else { "-D" };
+                format!("{} -t nat {verb} {}", redirect::tool(*old), redirect::rule(*old, *new, *port))
             }
             Self::SetNonlocalBind { .. } => self.summary(),
             Self::AcquireLock { .. } | Self::RenewLock { .. } | Self::ReleaseLock { .. } => return Vec::new(),

@@ -27,6 +27,9 @@ impl Put {
                 vec![format!("install {} /dev/null {}", permissions(*mode, owner), file(path))]
             }
             Self::WriteFile { path, .. } => vec![tr!("# write {path}", path = file(path))],
+            Self::WriteFiles { files } => {
+                files.iter().map(|one| tr!("# write {path}", path = file(&one.path))).collect()
+            }
             Self::ReceiveFile { path, mode, owner, .. } => vec![install(path, *mode, owner)],
             Self::UnpackTree { path } => vec![format!("mkdir -p {0} && tar -xpC {0}", file(staging(path)))],
             Self::TestNginx { container, .. } => vec![format!("docker exec {} nginx -t", operand(container))],

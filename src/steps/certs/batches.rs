@@ -16,7 +16,7 @@ use crate::{
 
 /// `add` plans one restart. The kubelets of a batch report to the API before the next batch begins; the step itself waits
 /// for the last ones.
-pub(super) fn restart_in_batches<T>(
+pub(in crate::steps) fn restart_in_batches<T>(
     cx: &Ctx,
     all: impl IntoIterator<Item = T>,
     daemon: fn(&T) -> &Daemon,

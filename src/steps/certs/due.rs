@@ -74,12 +74,10 @@ enum Obstacle {
 
 impl Obstacle {
     fn explain(self, issuer: &str, places: &[String]) -> Finding {
-        let replace = trs!(
-            "replace the CA first: all hosts need a bundle of the old and the new CA certificate, and two restarts of all components"
-        );
+        let extend = trs!("run `banister ca extend` first: it gives the CA a later expiry, and keeps its key");
         let (what, fix) = match self {
-            Self::CaExpires(at) if at < now() => (tr!("the CA {issuer} has expired", issuer), replace),
-            Self::CaExpires(at) => (tr!("the CA {issuer} expires on {day}", issuer, day = day(at)), replace),
+            Self::CaExpires(at) if at < now() => (tr!("the CA {issuer} has expired", issuer), extend),
+            Self::CaExpires(at) => (tr!("the CA {issuer} expires on {day}", issuer, day = day(at)), extend),
             Self::NoKey => (
                 tr!("no reachable host has the key of the CA {issuer}", issuer),
                 trs!(

@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// A container, a unit or another process that holds a file.
-pub(super) struct Holding {
+pub(in crate::steps) struct Holding {
     pub host: HostName,
     /// Its oldest process.
     pub process: Holder,
@@ -91,7 +91,7 @@ fn mounted(manifest: &Value, container: &Value) -> Vec<PathBuf> {
 
 /// All that holds one of these files. A static pod counts with any directory above a file. Other containers count only with
 /// the file's own directory, because storage drivers and monitoring mount much more than they read.
-pub(super) async fn find(cx: &Ctx, remote: &Reader, node: &Node, files: &[PathBuf]) -> Result<Vec<Holding>> {
+pub(in crate::steps) async fn find(cx: &Ctx, remote: &Reader, node: &Node, files: &[PathBuf]) -> Result<Vec<Holding>> {
     let mut all = remote.on(&node.name).holders(files.to_vec()).await?;
     let of_components: BTreeSet<_> = all.iter().filter(|p| is_component(p)).map(|p| p.cgroup.clone()).collect();
     all.retain(|process| !of_components.contains(&process.cgroup));
@@ -146,13 +146,17 @@ async fn stale_on(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Re
 }
 
 /// All that is older than a certificate that it holds, whichever program has renewed that.
-pub(super) async fn find_stale(cx: &Ctx, remote: &Reader, hosts: &[(&Node, HostSeen)]) -> Result<Vec<Holding>> {
+pub(in crate::steps) async fn find_stale(
+    cx: &Ctx,
+    remote: &Reader,
+    hosts: &[(&Node, HostSeen)],
+) -> Result<Vec<Holding>> {
     let reads = hosts.iter().map(|(node, seen)| stale_on(cx, remote, node, seen));
     side_by_side(reads).try_concat().await
 }
 
 /// Remark about those that the operator must restart.
-pub(super) fn remark(stale: &[Holding]) -> Option<String> {
+pub(in crate::steps) fn remark(stale: &[Holding]) -> Option<String> {
     const SHOWN: usize = 20;
     let line = |holding: &Holding| {
         let file = holding.files.first().map(|file| file.display().to_string()).unwrap_or_default();

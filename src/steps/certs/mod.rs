@@ -1,12 +1,12 @@
 //! Renews certificates on all hosts, also while nothing answers because they have expired.
 
-mod batches;
+pub(super) mod batches;
 mod controllers;
 pub(super) mod copy;
 pub mod due;
 pub mod faults;
 pub mod foreign;
-mod holders;
+pub(super) mod holders;
 pub mod hosts;
 pub mod identity;
 mod lost;

@@ -22,7 +22,7 @@ const SAMPLE: usize = 16;
 pub struct Before(Arc<OnceCell<BTreeSet<Way>>>);
 
 /// The result of one try of all connections.
-pub(super) struct Reached {
+pub(in crate::steps) struct Reached {
     /// Problems that the renewal waits for.
     pub missing: Vec<String>,
     /// About those with other causes.
@@ -30,7 +30,7 @@ pub(super) struct Reached {
 }
 
 impl Before {
-    pub(super) async fn record(&self, cx: &Ctx) {
+    pub(in crate::steps) async fn record(&self, cx: &Ctx) {
         let read = || async {
             let all = if is_outage(cx) { Ok(Vec::new()) } else { self.goal(cx).try_all(&cx.remote).await };
             all.into_iter().flatten().filter(|tried| tried.result.is_ok()).map(|tried| tried.way).collect()
@@ -38,7 +38,7 @@ impl Before {
         self.0.get_or_init(read).await;
     }
 
-    pub(super) fn goal(&self, cx: &Ctx) -> KubeletsReached {
+    pub(in crate::steps) fn goal(&self, cx: &Ctx) -> KubeletsReached {
         let hosts = cx.cluster.hosts().filter(|node| cx.observed.host(&node.name).is_some());
         let workers: Vec<_> = hosts.filter(|node| node.role == Role::Worker).collect();
         let sample = workers.iter().copied().step_by(workers.len().div_ceil(SAMPLE).max(1));
@@ -55,7 +55,7 @@ impl Before {
         }
     }
 
-    pub(super) async fn compare(&self, cx: &Ctx) -> Reached {
+    pub(in crate::steps) async fn compare(&self, cx: &Ctx) -> Reached {
         let goal = self.goal(cx);
         let all = match goal.try_all(&cx.remote).await {
             Ok(all) => all,

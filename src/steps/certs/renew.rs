@@ -25,7 +25,7 @@ pub const ABOUT: About = About::new("certs.renew", Risk::Reversible, EtcdNeed::N
 const DAY: i64 = 86_400;
 
 /// Days for a certificate that would be due again at once with its old lifetime.
-pub(super) const USUAL_LIFETIME: u32 = 365;
+pub(in crate::steps) const USUAL_LIFETIME: u32 = 365;
 
 pub struct Renew {
     pub due: DueWithin,
@@ -60,7 +60,7 @@ pub(in crate::steps) fn describe(
     CertChange { notes, ..with_expiry(host, path, cert, ends.min(ca_expires)) }
 }
 
-fn with_expiry(host: &HostName, path: &Path, cert: &CertInfo, ends: i64) -> CertChange {
+pub(in crate::steps) fn with_expiry(host: &HostName, path: &Path, cert: &CertInfo, ends: i64) -> CertChange {
     let now = now();
     let expiry = |at: i64| match (at - now).div_euclid(DAY) {
         days @ 0.. => tr!("{day}, in {days} days", day = day(at), days),

@@ -50,12 +50,12 @@ async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
 }
 
 /// Names of the API services, such as that of the metrics, that do not answer.
-async fn unavailable_services(cx: &Ctx) -> Result<String> {
+pub(in crate::steps) async fn unavailable_services(cx: &Ctx) -> Result<Vec<String>> {
     let (_, api) = cx.kube().await?;
     let list = api.find("/apis/apiregistration.k8s.io/v1/apiservices").await?.unwrap_or_default();
     let all = list["items"].as_array().into_iter().flatten();
     let down = all.filter(|service| service["status"]["conditions"][0]["status"] == "False");
-    Ok(join(down.filter_map(|service| service["metadata"]["name"].as_str()).map(clean::line)))
+    Ok(down.filter_map(|service| service["metadata"]["name"].as_str()).map(clean::line).collect())
 }
 
 pub struct Verdict {
@@ -93,7 +93,7 @@ impl StepOn<Cluster> for Verify {
             remarks.push(format!("{what}: {fix}"));
         }
         if !services.is_empty() {
-            remarks.push(tr!("APIServices that are not available: {services}", services));
+            remarks.push(tr!("APIServices that are not available: {services}", services = join(services)));
         }
         for (node, seen) in &hosts {
             let unknown = seen.components.running().filter(|c| matches!(c.runs, Runs::Container(_) | Runs::Other(_)));

@@ -6,20 +6,30 @@ use crate::{
     app::paths,
     cluster::{Cluster, Node},
     engine::{Event, Outcome, StepId, event::StepState},
-    procedures::{Listing, Nature, Task},
+    procedures::{Listing, Nature, Prepared, Task},
 };
 
 pub(super) struct Recap {
     task: Task,
     cluster: Arc<Cluster>,
+    /// Whether another round of the same procedure follows, which then says what to do next.
+    is_continued: bool,
     is_simulated: bool,
     started: Vec<StepId>,
     results: Vec<String>,
 }
 
 impl Recap {
-    pub fn new(task: Task, cluster: Arc<Cluster>, is_simulated: bool) -> Self {
-        Self { task, cluster, is_simulated, started: Vec::new(), results: Vec::new() }
+    pub fn new(task: Task, prepared: &Prepared, is_simulated: bool) -> Self {
+        let is_continued = prepared.then.as_ref().is_some_and(|next| next.id() == task.goal.id());
+        Self {
+            task,
+            cluster: prepared.cx.cluster.clone(),
+            is_continued,
+            is_simulated,
+            started: Vec::new(),
+            results: Vec::new(),
+        }
     }
 
     pub fn observe(&mut self, event: &Event) {
@@ -49,6 +59,7 @@ impl Recap {
     fn next_steps(&self, outcome: Outcome) -> Vec<String> {
         let changed = |node: &Node| self.started.iter().any(|step| step.host.as_ref() == Some(&node.name));
         let mut next = match (outcome, self.task.stop_after) {
+            (Outcome::Done, _) if self.is_continued => return Vec::new(),
             (Outcome::Done, None) => self.task.goal.afterwards(&self.cluster, &changed),
             (Outcome::Done, Some(_)) => {
                 vec![tr!("To run any remaining phases, repeat the command without --stop-after.")]

@@ -111,7 +111,7 @@ pub async fn execute(hosts: &Hosts, task: &Task, prepared: &Prepared, flags: Fla
     };
     let path = engine.run_log.path().display().to_string();
     console.tell(&Record::Start { run_log: &path }, [tr!("[run] run log: {path}", path)]);
-    let recap = Recap::new(task.clone(), prepared.cx.cluster.clone(), hosts.practice());
+    let recap = Recap::new(task.clone(), prepared, hosts.practice());
     let printer = tokio::spawn(events::print(arriving, flags.approve, recap, console.clone()));
     let ending = engine.run(&prepared.steps).await;
     // The printer ends when nothing can send events any more.

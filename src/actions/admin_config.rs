@@ -1,0 +1,99 @@
+//! Gives the operator a copy of the administrator's kubeconfig that needs no other file.
+
+use std::{
+    io::Write,
+    os::unix::fs::DirBuilderExt,
+    path::{Path, PathBuf},
+};
+
+use base64::{Engine, engine::general_purpose::STANDARD};
+use serde_json::json;
+
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown};
+use crate::{
+    cluster::{ApiEndpoint, HostName, url},
+    formats::kubeconfig::{self, Kubeconfig, Pem},
+    guard::Impact,
+    remote::{
+        kube::ApiAt,
+        short::{file, over_ssh},
+    },
+};
+
+#[derive(Debug)]
+pub struct FetchAdminConfig {
+    pub at: ApiAt,
+    /// The path on this machine.
+    pub to: PathBuf,
+}
+
+impl FetchAdminConfig {
+    async fn embedded(&self, cx: &ActionContext, pem: Option<Pem<'_>>) -> Result<Option<String>, ActionError> {
+        Ok(match pem {
+            Some(Pem::Inside(data)) => Some(data.to_owned()),
+            Some(Pem::File(path)) => {
+                let path = kubeconfig::beside(&self.at.kubeconfig, path);
+                Some(STANDARD.encode(cx.reader().on(&HostName::new(&self.at.host)).need_secret(&path).await?.expose()))
+            }
+            None => None,
+        })
+    }
+
+    /// Only these fields are copied: a credential plugin in a host's file would run on this machine.
+    async fn flatten(&self, cx: &ActionContext) -> Result<String, ActionError> {
+        let text = cx.reader().on(&HostName::new(&self.at.host)).need_secret(&self.at.kubeconfig).await?;
+        let config = Kubeconfig::parse(text.expose()).map_err(ActionError::NotVerified)?;
+        let endpoint = config.server().and_then(ApiEndpoint::in_url).filter(|one| !one.is_local(self.at.address));
+        let server = endpoint.map_or_else(|| url(self.at.address, self.at.port), |endpoint| endpoint.url());
+        let ca = self.embedded(cx, config.current_cluster().and_then(kubeconfig::Cluster::ca)).await?;
+        let cert = self.embedded(cx, config.client_cert()).await?;
+        let key = self.embedded(cx, config.current_user().and_then(kubeconfig::User::key)).await?;
+        let user = match config.current_user().and_then(|user| user.token.as_ref()) {
+            Some(token) if cert.is_none() => json!({ "token": token }),
+            _ => json!({ "client-certificate-data": cert, "client-key-data": key }),
+        };
+        let name = &cx.cluster.name;
+        let admin = format!("{name}-admin");
+        let flat = json!({
+            "apiVersion": "v1",
+            "kind": "Config",
+            "clusters": [{ "name": name, "cluster": { "server": server, "certificate-authority-data": ca } }],
+            "users": [{ "name": admin, "user": user }],
+            "contexts": [{ "name": name, "context": { "cluster": name, "user": admin } }],
+            "current-context": name,
+        });
+        serde_yaml::to_string(&flat).map_err(|why| ActionError::NotVerified(why.to_string()))
+    }
+}
+
+fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
+    let dir = path.parent().unwrap_or(path);
+    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+    let mut new = tempfile::NamedTempFile::new_in(dir)?;
+    new.write_all(text.as_bytes())?;
+    new.as_file().sync_all()?;
+    new.persist(path)?;
+    Ok(())
+}
+
+impl Action for FetchAdminConfig {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
+    fn shown(&self) -> Shown {
+        let view = format!("kubectl --kubeconfig {} config view --minify --flatten", file(&self.at.kubeconfig));
+        let command = format!("(umask 077; {} >{})", over_ssh(&HostName::new(&self.at.host), &view), file(&self.to));
+        Shown {
+            host: None,
+            title: tr!("save the admin kubeconfig on this machine (0600)"),
+            commands: tr!("# banister does the equivalent of:\n{command}", command),
+            short: vec![ShortCommand::anywhere(command)],
+        }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let text = self.flatten(cx).await?;
+        write_private(&self.to, &text).map_err(|why| ActionError::Local { path: self.to.clone(), why: why.to_string() })
+    }
+}

@@ -1,0 +1,132 @@
+//! Gives the CAs a later expiry with the same keys, before or after they have expired.
+
+use futures::future::BoxFuture;
+
+use super::{
+    Examination, Procedure, Profile, Urgency, Workplace,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict},
+    transition::{self, context, examined},
+};
+use crate::{
+    actions::UndoAction,
+    cluster::{BackupName, Cluster, Node},
+    engine::{About, undo::Begun},
+    inspect::{
+        Checked, Code, Finding, Observed, Remedy, Severity,
+        transition::{ClusterCa, Work},
+    },
+    steps::{Ctx, ca::extension, certs::hosts::now},
+};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Extend {
+    /// The CAs expire this number of days from now, unless they already last longer.
+    pub days: u16,
+    /// Whether the applications' pods are left to the operator.
+    pub only_system: bool,
+}
+
+impl Default for Extend {
+    fn default() -> Self {
+        Self { days: 3650, only_system: false }
+    }
+}
+
+/// Chooses the blockers. The restarts need a healthy control plane, unless an expired CA or an earlier restart has stopped it.
+fn blocks(cluster: &Cluster, observed: &Observed) -> impl Fn(&Finding) -> bool + use<> {
+    let is_rescue = observed.transitions().pending.contains_key(&Work::Extension)
+        || observed.all_findings().any(|one| one.code == Code::CertExpired);
+    let workers = cluster.workers.clone();
+    move |finding| match finding.code {
+        Code::HostAddressChanged => true,
+        Code::FileMissing | Code::FileInvalid => finding.severity == Severity::Block,
+        _ => {
+            !is_rescue
+                && transition::prevents_restarts(finding)
+                && finding.host.as_ref().is_none_or(|host| workers.named(host).is_none())
+        }
+    }
+}
+
+impl Procedure for Extend {
+    fn profile(&self) -> Profile {
+        Profile {
+            remedy: Some(Remedy::ExtendCas),
+            urgency: Urgency::Emergency,
+            ..Profile::new("extend", trs!("Extend the CAs"))
+        }
+    }
+
+    fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
+        Box::pin(async move {
+            let blocks = blocks(&checked.cluster, &checked.observed);
+            let Some(cx) = context(checked, workplace, blocks) else { return Examination::default() };
+            examined(checked, extension::plan(&cx, self.days, self.only_system).await, |transition| transition)
+        })
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        let blocks = blocks(now.cluster, now.observed);
+        let left = ClusterCa::all(now.cluster, now.observed).iter().map(|ca| ca.cert.days_left(now.time)).min();
+        let recommended = |note| Verdict::Recommended { note, next: Next::plan(*self) };
+        let verdict = match (now.observed.findings.iter().find(|finding| blocks(finding)), left) {
+            (Some(finding), _) => Verdict::Blocked(Box::new(finding.clone())),
+            (_, None) => Verdict::No(tr!("blocked: fix the first finding above")),
+            _ if now.observed.transitions().pending.contains_key(&Work::Extension) => {
+                recommended(tr!("continue the stopped run"))
+            }
+            (_, Some(..0)) => recommended(tr!("some have expired")),
+            (_, Some(days)) if now.observed.all_findings().any(|one| one.remedy == Some(Remedy::ExtendCas)) => {
+                recommended(tr!("{days} days left", days))
+            }
+            (_, Some(days)) if days + 1 >= i64::from(self.days) => {
+                Verdict::No(tr!("not needed: they last ten more years"))
+            }
+            _ => Verdict::Possible { note: tr!("not due yet; keeps the keys"), next: Next::plan(*self) },
+        };
+        Offer { title: self.profile().title, verdict }
+    }
+
+    fn undo_blockers<'a>(&'a self, _: &'a Ctx, begun: &'a [Begun]) -> BoxFuture<'a, Vec<Finding>> {
+        let limits = begun
+            .iter()
+            .flat_map(|step| &step.undo)
+            .filter_map(|undo| if let UndoAction::RestoreCert { until, .. } = undo { Some(*until) } else { None });
+        let blocker = limits.max().filter(|until| *until <= now()).map(|_| {
+            Finding::block(
+                None,
+                trs!("the old CA certificates have expired"),
+                trs!("The cluster cannot work with them."),
+                trs!("Keep the extended CAs: they have the same keys."),
+            )
+        });
+        Box::pin(async { Vec::from_iter(blocker) })
+    }
+
+    fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        vec![
+            tr!(
+                "Give the extended CA to laptops, CI, load balancers and the installer's directory: their copies keep the old expiry."
+            ),
+            tr!("Take a new backup: the existing ones contain the old files."),
+        ]
+    }
+
+    /// [`Self::examine`] has decided what blocks.
+    fn severity(&self, finding: &Finding) -> Severity {
+        finding.severity
+    }
+
+    fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {
+        history.just_stopped(new)
+    }
+
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.as_it_is()
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        transition::RESULT_STEPS
+    }
+}

@@ -1,0 +1,58 @@
+//! Follows a restore on a cluster whose CAs, keys or addresses have changed, because the restored objects can be older.
+
+use futures::future::BoxFuture;
+
+use super::{
+    Examination, Goal, Listing, Procedure, Profile, Workplace,
+    history::{History, Runs},
+    offer::{Offer, Situation, Verdict},
+    transition::{self, context, examined},
+};
+use crate::{
+    cluster::{BackupName, Cluster},
+    engine::About,
+    inspect::{Checked, Finding, Severity},
+    steps::ca::refresh,
+};
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Refresh {
+    pub then: Option<Box<Goal>>,
+}
+
+impl Procedure for Refresh {
+    fn profile(&self) -> Profile {
+        Profile { listing: Listing::Never, ..Profile::new("refresh", trs!("Update the restored objects")) }
+    }
+
+    fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
+        Box::pin(async move {
+            let Some(cx) = context(checked, workplace, |_| false) else { return Examination::default() };
+            Examination {
+                then: self.then.as_deref().cloned(),
+                ..examined(checked, refresh::plan(&cx).await, |transition| transition)
+            }
+        })
+    }
+
+    fn offer(&self, _: &Situation) -> Offer {
+        Offer { title: self.profile().title, verdict: Verdict::No(String::new()) }
+    }
+
+    /// [`Self::examine`] has decided what blocks.
+    fn severity(&self, finding: &Finding) -> Severity {
+        finding.severity
+    }
+
+    fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {
+        history.just_stopped(new)
+    }
+
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.as_it_is()
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        transition::RESULT_STEPS
+    }
+}

@@ -1,0 +1,263 @@
+//! Replaces the CAs and the service account key in three rounds. Each round is one run, and begins with a new check.
+
+use futures::future::BoxFuture;
+
+use super::{
+    Examination, Procedure, Profile, Workplace,
+    history::{History, Runs},
+    offer::{Next, Offer, Situation, Verdict, Way},
+    transition::{self, context, examined},
+};
+use crate::{
+    actions::ActionError,
+    cluster::{BackupName, Cluster, Node},
+    engine::{About, undo::Begun},
+    inspect::{
+        Checked, Code, Finding, Remedy, Severity,
+        transition::{Purpose, Record, Rotation, Round, Work},
+    },
+    steps::{
+        Ctx,
+        ca::rotation::{self, Options},
+        transition::Transition,
+    },
+};
+
+/// A value of `--round`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum RoundChoice {
+    /// Trust the new keys in addition to the old ones
+    Trust,
+    /// Sign all certificates and tokens with the new keys
+    Switch,
+    /// Stop trusting the old keys
+    Drop,
+    /// Return to the state before the last round
+    Back,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Rotate {
+    /// `None` runs all remaining rounds.
+    pub round: Option<RoundChoice>,
+    pub options: Options,
+    /// The rounds that this command has run.
+    pub done: Vec<Round>,
+}
+
+fn refused(what: String, fix: String) -> ActionError {
+    ActionError::Blocked(vec![Finding::block(
+        None,
+        what,
+        trs!("All hosts must trust a key before any of them uses it."),
+        fix,
+    )])
+}
+
+/// An interrupted round can have left a component down, and continuing starts it.
+fn blocks(finding: &Finding, record: &Record) -> bool {
+    match finding.code {
+        Code::HostAddressChanged => true,
+        Code::CertExpired => finding.severity == Severity::Block,
+        _ if record.pending.contains_key(&Work::Rotation) => false,
+        Code::NodeNotReady | Code::ApiNoAnswer | Code::MasterUnfinished => true,
+        code => {
+            transition::prevents_restarts(finding)
+                || (Code::OUTAGES.contains(&code) && finding.severity > Severity::Info)
+        }
+    }
+}
+
+impl Rotate {
+    pub fn one(round: RoundChoice) -> Self {
+        Self { round: Some(round), ..Self::default() }
+    }
+
+    /// The round with which the command ends. `None` for `back`, which always runs one.
+    fn last_round(&self) -> Option<Round> {
+        match self.round {
+            Some(RoundChoice::Trust) => Some(Round::Trust),
+            Some(RoundChoice::Switch) => Some(Round::Switch),
+            Some(RoundChoice::Drop) | None => Some(Round::Drop),
+            Some(RoundChoice::Back) => None,
+        }
+    }
+
+    /// The round that follows in the recorded rotation. `None` if the requested one cannot.
+    fn next_round(&self, rotation: &Rotation, is_unfinished: bool) -> Option<Round> {
+        let current = rotation.round;
+        let next =
+            if is_unfinished { current } else { current.next().filter(|_| current.trusts_both()).unwrap_or(current) };
+        match self.last_round() {
+            None if is_unfinished && rotation.is_backward => Some(current),
+            None => current.previous(),
+            Some(_) if self.round.is_none() => Some(next),
+            Some(wanted) => (wanted == current || wanted == next).then_some(wanted),
+        }
+    }
+
+    async fn plan(&self, cx: &Ctx, record: &Record) -> Result<Transition, ActionError> {
+        let command = format!("banister ca rotate {}", cx.cluster.argument());
+        let open = record.open_rotation();
+        if open.is_none() && matches!(self.round, None | Some(RoundChoice::Trust)) {
+            return rotation::begin(cx, &self.options).await;
+        }
+        let is_unfinished = record.pending.contains_key(&Work::Rotation);
+        let Some((rotation, round)) =
+            record.rotation.as_ref().and_then(|one| Some((one, self.next_round(one, is_unfinished)?)))
+        else {
+            let round = match open {
+                Some(rotation) if is_unfinished => rotation.last_flag(),
+                _ => open.and_then(|rotation| rotation.round.next()).unwrap_or(Round::Trust).name(),
+            };
+            return Err(refused(
+                tr!("this round cannot run now: the next one is `{round}`", round),
+                tr!("Run `{command} --round {round}`.", command, round),
+            ));
+        };
+        let only = &self.options.only;
+        let is_requested = |purposes: &std::collections::BTreeSet<Purpose>| !purposes.is_disjoint(only);
+        let is_same = only.is_subset(&rotation.purposes())
+            && rotation.cas.iter().all(|ca| is_requested(&ca.purposes))
+            && (rotation.token_keys.is_none() || only.contains(&Purpose::ServiceAccount));
+        if !only.is_empty() && !is_same && self.done.is_empty() {
+            let what = tr!("the rotation in progress is for {keys}", keys = Purpose::flag(&rotation.purposes()));
+            return Err(refused(what, tr!("Leave out --only to continue it, then start another rotation.")));
+        }
+        let transition = rotation::proceed(cx, rotation.clone(), round, &self.options).await?;
+        match transition.files.first() {
+            Some(file) if self.done.iter().filter(|done| Some(**done) == planned(&transition)).count() > 1 => {
+                Err(refused(
+                    tr!("{path} on {host} keeps changing back", path = file.path().display(), host = file.host),
+                    tr!("Stop the program that manages this file, then run again."),
+                ))
+            }
+            _ => Ok(transition),
+        }
+    }
+
+    fn ways(record: &Record) -> Vec<Way> {
+        let way = |title, note: &str, rotate: Self| Way { title, note: note.into(), next: Next::plan(rotate) };
+        let back = way(trs!("Go back one round"), "", Self::one(RoundChoice::Back));
+        let Some(rotation) = record.open_rotation() else {
+            let only = |purpose| Self {
+                options: Options { only: [purpose].into(), ..Options::default() },
+                ..Self::one(RoundChoice::Trust)
+            };
+            let first = trs!("round 1 of 3");
+            return vec![
+                way(trs!("All keys, round by round"), first, Self::one(RoundChoice::Trust)),
+                way(trs!("All keys, without a pause"), trs!("old kubeconfigs stop working"), Self::default()),
+                way(trs!("Only the Kubernetes CA"), first, only(Purpose::Kubernetes)),
+                way(trs!("Only the front proxy CA"), first, only(Purpose::FrontProxy)),
+                way(trs!("Only the etcd CA"), first, only(Purpose::Etcd)),
+                way(trs!("Only the service account key"), first, only(Purpose::ServiceAccount)),
+            ];
+        };
+        let is_unfinished = record.pending.contains_key(&Work::Rotation);
+        let forward = match Self::default().next_round(rotation, is_unfinished) {
+            _ if is_unfinished && rotation.is_backward => return vec![back],
+            Some(Round::Trust) => {
+                way(trs!("Round 1: trust"), trs!("trusts the new keys, too"), Self::one(RoundChoice::Trust))
+            }
+            Some(Round::Switch) => {
+                way(trs!("Round 2: switch"), trs!("signs with the new keys"), Self::one(RoundChoice::Switch))
+            }
+            _ => way(trs!("Round 3: drop"), trs!("old kubeconfigs stop working"), Self::one(RoundChoice::Drop)),
+        };
+        vec![forward, back]
+    }
+}
+
+fn planned(transition: &Transition) -> Option<Round> {
+    transition.record.rotation.as_ref().map(|rotation| rotation.round)
+}
+
+impl Procedure for Rotate {
+    fn profile(&self) -> Profile {
+        Profile { remedy: Some(Remedy::RotateCas), ..Profile::new("rotate", trs!("Rotate the CAs")) }
+    }
+
+    fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
+        Box::pin(async move {
+            let record = checked.observed.transitions();
+            let Some(cx) = context(checked, workplace, |finding| blocks(finding, &record)) else {
+                return Examination::default();
+            };
+            let transition = self.plan(&cx, &record).await;
+            let round = transition.as_ref().ok().and_then(planned).filter(|round| Some(*round) < self.last_round());
+            let then = round.map(|round| Self { done: [&self.done[..], &[round]].concat(), ..self.clone() }.into());
+            Examination { then, ..examined(checked, transition, |transition| transition) }
+        })
+    }
+
+    fn offer(&self, now: &Situation) -> Offer {
+        let record = now.observed.transitions();
+        let next = Next::AskWay(Self::ways(&record));
+        let verdict =
+            match (now.observed.findings.iter().find(|finding| blocks(finding, &record)), record.open_rotation()) {
+                (Some(finding), _) => Verdict::Blocked(Box::new(finding.clone())),
+                (None, Some(_)) => Verdict::Recommended { note: tr!("one is in progress"), next },
+                (None, None) => Verdict::Possible { note: tr!("new keys, for example after a leak"), next },
+            };
+        Offer { title: self.profile().title, verdict }
+    }
+
+    fn undo_blockers<'a>(&'a self, cx: &'a Ctx, _: &'a [Begun]) -> BoxFuture<'a, Vec<Finding>> {
+        Box::pin(async {
+            vec![Finding::block(
+                None,
+                trs!("a CA rotation is rolled back one round at a time"),
+                trs!(
+                    "Restoring the old files is not enough, because certificates and tokens from the new keys may be in use."
+                ),
+                tr!(
+                    "Run `{command} --round {round}`.",
+                    command = format!("banister ca rotate {}", cx.cluster.argument()),
+                    round = "back"
+                ),
+            )]
+        })
+    }
+
+    fn afterwards(&self, cluster: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        let command = format!("banister ca rotate {} --round", cluster.argument());
+        match self.last_round() {
+            Some(Round::Trust) => vec![tr!(
+                "Give the CA bundle to the clients outside the cluster, then run `{command} switch`.",
+                command
+            )],
+            Some(Round::Switch) => vec![tr!(
+                "Give new certificates and tokens to the clients outside the cluster, then run `{command} drop`.",
+                command
+            )],
+            Some(_) => vec![
+                tr!(
+                    "Replace the CAs and keys in the installer's directory, or its next run can bring the old ones back."
+                ),
+                tr!(
+                    "After a leak, also review role bindings, bootstrap tokens and Secrets: new keys do not change them."
+                ),
+                tr!("Take a new backup: the existing ones contain the old files."),
+            ],
+            None => Vec::new(),
+        }
+    }
+
+    /// [`Self::examine`] has decided what blocks.
+    fn severity(&self, finding: &Finding) -> Severity {
+        finding.severity
+    }
+
+    fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {
+        history.just_stopped(new)
+    }
+
+    fn cluster(&self, checked: &Cluster) -> Cluster {
+        checked.as_it_is()
+    }
+
+    fn result_steps(&self) -> &'static [About] {
+        transition::RESULT_STEPS
+    }
+}

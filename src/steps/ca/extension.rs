@@ -1,0 +1,105 @@
+//! Gives the CAs a later expiry. Both versions of a CA accept the same certificates, so the order of the hosts is free.
+
+use std::collections::BTreeSet;
+
+use super::limits;
+use crate::{
+    formats::substitution::Bundle,
+    inspect::transition::{ClusterCa, Work},
+    pki::{BACKDATED, CertInfo, authority, day},
+    steps::{
+        certs::hosts::now,
+        prelude::*,
+        transition::{Draft, Transition, some_of},
+    },
+};
+
+const DAY: i64 = 86_400;
+
+/// `days` counts from now. With `only_system`, no application is restarted.
+pub async fn plan(cx: &Ctx, days: u16, only_system: bool) -> Result<Transition> {
+    let cas = limits::read_cas(cx)?;
+    let mut draft = Draft::read(cx, &[]).await?;
+    let mut purposes = BTreeSet::new();
+    let mut former: Vec<CertInfo> = Vec::new();
+    let mut first_expiry = i64::MAX;
+    for ca in &cas {
+        let new = later_version(&mut draft, ca, i64::from(days) * DAY)?;
+        first_expiry = first_expiry.min(new.not_after);
+        for old in
+            draft.survey.certs().filter(|copy| copy.is_same_ca(&new) && copy.issuer == new.issuer && **copy != new)
+        {
+            purposes.extend(&ca.purposes);
+            former.extend((!former.contains(old)).then(|| old.clone()));
+        }
+        let rotated = draft
+            .transition
+            .record
+            .open_rotation()
+            .into_iter()
+            .flat_map(|rotation| rotation.cas.iter().map(|ca| ca.bundle(rotation.round)));
+        let bridge = rotated.filter_map(|bundle| bundle.bridge).find(|bridge| bridge.is_same_ca(&new));
+        draft.transition.substitution.bundles.push(Bundle { bridge, ..Bundle::of(new) });
+    }
+    draft.stop_if_blocked()?;
+    if !former.is_empty() {
+        renew_leaves(&mut draft, &former)?;
+        let absent = draft.absent_nodes();
+        draft.transition.leftovers.extend((!absent.is_empty()).then(|| {
+            tr!(
+                "these nodes keep the old CA until you make them reachable and run `banister ca extend` again: {names}",
+                names = some_of(&absent)
+            )
+        }));
+    }
+    draft.settle_files()?;
+    draft.transition.undo_until = Some(former.iter().map(|old| old.not_after).min().unwrap_or(i64::MAX));
+    draft.transition.result = tr!("the CAs are valid until at least {day}", day = day(first_expiry));
+    let mut pending = draft.pending(Work::Extension);
+    limits::choose_pods(cx, &purposes, only_system, &mut pending.pods);
+    draft.finish(Work::Extension, pending).await
+}
+
+/// The version of a CA that all hosts get.
+fn later_version(draft: &mut Draft<'_>, ca: &ClusterCa, lifetime: i64) -> Result<CertInfo> {
+    let newest = draft.newest(&ca.cert);
+    let left = newest.not_after - now();
+    let is_due = left < i64::from(draft.cx.cluster.thresholds.ca_days.warning) * DAY;
+    // An earlier run, or the owner of an external CA, has given the new version to some of the hosts.
+    let has_older_copies =
+        draft.survey.certs().any(|copy| copy.is_same_ca(&newest) && copy.not_after < newest.not_after);
+    let is_begun =
+        draft.transition.record.pending.contains_key(&Work::Extension) || (has_older_copies && left > lifetime / 2);
+    if left > lifetime - DAY || (is_begun && !is_due && has_older_copies) {
+        return Ok(newest);
+    }
+    if let Some(key) = draft.keys.get(&newest.key_fingerprint).filter(|_| newest.is_self_issued()) {
+        return authority::extend(&newest, key, now() + lifetime).map_err(|why| limits::unsigned(&newest, &why));
+    }
+    let finding = limits::cannot_extend(ca);
+    if is_due {
+        draft.blockers.push(finding);
+    } else {
+        draft.transition.leftovers.push(tr!(
+            "not extended beyond {day}: {what}",
+            day = day(newest.not_after),
+            what = finding.what
+        ));
+    }
+    Ok(newest)
+}
+
+/// Renews what has expired or ends with its CA, and what has to name the key identifier that its CA gets.
+fn renew_leaves(draft: &mut Draft<'_>, former: &[CertInfo]) -> Result<()> {
+    for leaf in draft.leaves() {
+        let cert = &leaf.cert;
+        let follows = |ca: &CertInfo| {
+            ((cert.not_after - ca.not_after).abs() <= BACKDATED || !authority::has_key_id(ca)) && cert.is_from(ca)
+        };
+        let is_wanted = leaf.is_due() || (leaf.is_known && leaf.is_entitled && former.iter().any(follows));
+        if is_wanted && draft.issuer_of(cert).is_some_and(|ca| ca.valid_at(now())) {
+            draft.reissue(cert, &leaf.place, &cert.sans)?;
+        }
+    }
+    Ok(())
+}

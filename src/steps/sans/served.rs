@@ -1,0 +1,93 @@
+//! Makes sure that each apiserver serves its new certificate. It asks them directly, because a load balancer hides a single one.
+
+use super::plan::{CERTS, apiserver};
+use crate::{
+    actions::{
+        apiserver::own,
+        conditions::{CertsServed, SETTLES, ServedFrom},
+        recycle::Outdated,
+    },
+    inspect::transition::ProcessId,
+    remote::kube::KubeLook,
+    steps::{prelude::*, transition::recycle},
+};
+
+pub const ABOUT: About = About::new("san.verify", Risk::ReadOnly, EtcdNeed::NotNeeded);
+pub const RESTART: About = About::new("san.restart", Risk::Disruptive, EtcdNeed::NotNeeded);
+
+/// The minor version of Kubernetes since which an apiserver reloads its serving certificate.
+const RELOADS_SINCE: u32 = 17;
+
+pub struct Verify;
+pub struct Restart;
+
+/// Whether the apiserver of a master notices a new certificate by itself.
+pub async fn reloads(cx: &Ctx, master: &Node) -> Result<bool> {
+    let (component, path) = apiserver(cx, master)?;
+    let version = async { KubeLook::open(&cx.remote, &cx.api_at(master)).await?.get("/version").await }.await;
+    // It may be unreachable because of the very name that it lacks.
+    let minor = version.ok().and_then(|version| version["minor"].as_str()?.trim_end_matches('+').parse::<u32>().ok());
+    Ok(!component.mounts_alone(&path) && minor.is_some_and(|minor| minor >= RELOADS_SINCE))
+}
+
+fn served<'n>(cx: &Ctx, masters: impl IntoIterator<Item = &'n Node>) -> Result<CertsServed> {
+    let port = |master: &Node| {
+        Ok(ServedFrom { host: master.name.clone(), port: own(&cx.cluster, master), file: apiserver(cx, master)?.1 })
+    };
+    masters.into_iter().map(port).collect::<Result<_>>().map(CertsServed)
+}
+
+impl StepOn<Node> for Restart {
+    const ABOUT: &'static About = &RESTART;
+    const HAS_FIXED_PLAN: bool = true;
+    type State = Option<String>;
+
+    async fn read(&self, cx: &Ctx, master: &Node) -> Result<Self::State> {
+        Ok(cx.missing(&served(cx, [master])?).await?.pop())
+    }
+
+    fn follows(&self, _: &Ctx, _: &Self::State) -> bool {
+        true
+    }
+
+    fn probe(&self, _: &Ctx, _: &Node, missing: &Self::State) -> Probe {
+        missing.clone().map_or_else(|| Probe::Done(tr!("the apiserver serves its current certificate")), Probe::Todo)
+    }
+
+    async fn preview(&self, cx: &Ctx, master: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
+        let (component, path) = apiserver(cx, master)?;
+        let is_alone = cx.answering().count() == 1;
+        let api = if is_alone {
+            trs!("the whole API, for about 30 s")
+        } else {
+            trs!("one apiserver at a time, for about 30 s")
+        };
+        plan.view.unavailable = Some(api.into());
+        plan.add(recycle(cx, master, &[component], Outdated::AllBut(Vec::new())));
+        plan.undo_run(&master.name, cx.restore(&CERTS, &path));
+        let old = Vec::from_iter(ProcessId::of(component));
+        plan.undo(UndoAction::Recycle { recycle: recycle(cx, master, &[component], Outdated::AllBut(old)).into() });
+        Ok(())
+    }
+}
+
+impl StepOn<Cluster> for Verify {
+    const ABOUT: &'static About = &ABOUT;
+    type State = Option<String>;
+
+    async fn read(&self, cx: &Ctx, cluster: &Cluster) -> Result<Self::State> {
+        Ok(cx.missing(&served(cx, &cluster.masters.keep)?).await?.pop())
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, missing: &Self::State) -> Probe {
+        missing.clone().map_or_else(
+            || Probe::Done(tr!("each apiserver serves a certificate with the requested names")),
+            Probe::Todo,
+        )
+    }
+
+    async fn preview(&self, cx: &Ctx, cluster: &Cluster, _: Self::State, plan: &mut Plan) -> Result<()> {
+        plan.wait(served(cx, &cluster.masters.keep)?, SETTLES);
+        Ok(())
+    }
+}

@@ -1,0 +1,22 @@
+//! The steps that carry out a transition: they record it, replace the files, restart their readers, and update objects and
+//! pods. [`super::ca`], [`super::addresses`] and [`super::sans`] decide what changes, with a [`Draft`].
+
+mod draft;
+pub mod files;
+mod leaves;
+mod leftovers;
+mod model;
+pub mod objects;
+pub mod pods;
+mod readers;
+pub mod record;
+pub mod restart;
+mod until;
+pub mod verify;
+mod workloads;
+
+pub(super) use draft::Draft;
+pub(super) use leaves::Leaf;
+pub(super) use leftovers::some_of;
+pub use model::{FileChange, Transition};
+pub(super) use readers::recycle;

@@ -1,0 +1,66 @@
+//! What a transition has decided before its first step.
+
+use crate::{
+    formats::substitution::Substitution,
+    inspect::transition::{Document, Pods, Record, Vault, Work},
+    pki::{CertInfo, token::PublicKey},
+    remote::{op::Balancer, tls::ClientIdentity},
+    steps::{certs::reach::Before, prelude::*},
+};
+
+#[derive(Default)]
+pub struct Transition {
+    /// `None` if no file changes and nothing is pending, so that only the objects can be outdated.
+    pub work: Option<Work>,
+    /// The record with which it begins.
+    pub record: Record,
+    pub vault: Option<Vault>,
+    pub substitution: Substitution,
+    pub files: Vec<FileChange>,
+    /// The files that are deleted at the end.
+    pub obsolete: Vec<(HostName, PathBuf)>,
+    pub pods: Pods,
+    /// The key that must have signed all stored tokens.
+    pub token_key: Option<PublicKey>,
+    /// The credentials that no apiserver may accept afterward.
+    pub retired_token_key: Option<PublicKey>,
+    pub retired_clients: Vec<ClientIdentity>,
+    /// The time until which `banister undo` can restore the files. `None` if the way back is another transition.
+    pub undo_until: Option<i64>,
+    /// The state that it leads to, in one sentence.
+    pub result: String,
+    pub warnings: Vec<String>,
+    /// What the operator has to change, because banister does not.
+    pub leftovers: Vec<String>,
+    pub(super) reached: Before,
+    pub(super) unavailable_services: Vec<String>,
+}
+
+#[derive(Clone)]
+pub struct FileChange {
+    pub host: HostName,
+    pub old: Document,
+    pub new: Document,
+    /// The proxy or load balancer that has to reload it.
+    pub balancer: Option<Balancer>,
+}
+
+impl FileChange {
+    pub fn path(&self) -> &Path {
+        &self.new.file.path
+    }
+
+    /// Whether it adds or removes a CA. Their order does not matter to a reader.
+    pub(super) fn changes_trust(&self) -> bool {
+        let has_more =
+            |one: &Document, other: &Document| one.certs().any(|ca| ca.is_ca && other.certs().all(|own| own != ca));
+        has_more(&self.old, &self.new) || has_more(&self.new, &self.old)
+    }
+
+    /// Each certificate that gets a successor, with that successor.
+    pub(super) fn replaced(&self) -> impl Iterator<Item = (&CertInfo, &CertInfo)> {
+        let [old, new] = [&self.old, &self.new].map(|document| document.certs().filter(|cert| !cert.is_ca));
+        let cas = self.old.certs().filter_map(|old| Some((old, self.new.certs().find(|new| new.is_same_ca(old))?)));
+        old.zip(new).chain(cas).filter(|(old, new)| old != new)
+    }
+}

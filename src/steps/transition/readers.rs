@@ -1,0 +1,121 @@
+//! Finds the processes that have to restart because a transition changes their files.
+
+use futures::TryStreamExt;
+
+use super::{Draft, FileChange};
+use crate::{
+    actions::{
+        detour::Detour,
+        recycle::{Outdated, Recycle},
+        restore::Part,
+    },
+    cluster::Role,
+    formats::hosts_file,
+    inspect::{
+        Component, HostSeen, POD_PROGRAMS, Runs, side_by_side,
+        transition::{HostSurvey, Pending, Runner},
+    },
+    remote::Program,
+    steps::{certs::holders, prelude::*},
+};
+
+pub(super) const OF_NODES: [Program; 2] = [Program::Kubelet, Program::Proxy];
+pub(super) const SERVERS: [Program; 2] = [Program::Apiserver, Program::Etcd];
+pub(super) const LEADERS: [Program; 2] = [Program::ControllerManager, Program::Scheduler];
+
+/// The network plugin's files, which no component reads.
+const OF_NETWORK: [&str; 2] = ["/etc/cni", "/etc/calico"];
+
+pub(super) async fn add_due(draft: &mut Draft<'_>, pending: &mut Pending) -> Result<()> {
+    let cx = draft.cx;
+    let mut searches = Vec::new();
+    for (host, (node, seen)) in draft.survey.0.iter().zip(&draft.seen) {
+        let changes: Vec<_> =
+            draft.transition.files.iter().filter(|one| one.host == node.name && one.balancer.is_none()).collect();
+        if changes.is_empty() {
+            continue;
+        }
+        let has_moved = pending.moves.values().any(|address| *address == node.address);
+        for program in POD_PROGRAMS.into_iter().chain(OF_NODES) {
+            let component = seen.components.get(program);
+            let is_there = component.is_some() || (program == Program::Kubelet && node.role == Role::Worker);
+            if !is_there || !(has_moved || changes.iter().any(|change| reads(host, seen, program, change))) {
+                continue;
+            }
+            if component.is_some_and(|component| !component.is_managed()) {
+                draft.blockers.push(Finding::block(
+                    Some(&node.name),
+                    tr!("{name} is neither a unit nor a static pod", name = program.name()),
+                    trs!("banister cannot restart it, so it would keep using the old files."),
+                    trs!("Run it as a systemd unit or a static pod, or make this change with the cluster's installer."),
+                ));
+            }
+            // On a master, a restart of kubelet also ends the back-off of the static pods.
+            let runner = Runner::Component(program);
+            if node.role != Role::Worker || !pending.token_holders.on(&node.name).any(|later| *later == runner) {
+                pending.readers.add(&node.name, runner);
+            }
+        }
+        let paths: Vec<_> = changes
+            .iter()
+            .map(|one| one.path().to_owned())
+            .filter(|path| path != Path::new(hosts_file::PATH))
+            .collect();
+        searches.push(async move { holders::find(cx, &cx.remote.cached(), node, &paths).await });
+    }
+    let found: Vec<_> = side_by_side(searches).try_concat().await?;
+    let (pods, others): (Vec<_>, Vec<_>) = found.into_iter().partition(|holding| holding.restart.is_some());
+    for restart in pods.into_iter().filter_map(|holding| holding.restart) {
+        pending.readers.add(&HostName::new(&restart.host), Runner::Container(restart.container));
+    }
+    // The pods of workloads have their own step.
+    let others: Vec<_> =
+        others.into_iter().filter(|holding| holding.process.container.is_none() || holding.process.is_static).collect();
+    draft.transition.leftovers.extend(holders::remark(&others));
+    Ok(())
+}
+
+fn reads(host: &HostSurvey, seen: &HostSeen, program: Program, change: &FileChange) -> bool {
+    let component = seen.components.get(program);
+    let needs = seen.needs.as_ref().filter(|needs| needs.component(program).is_some());
+    host.paths_of(change.path()).any(|path| {
+        let is_named = component.is_some_and(|component| component.names(path));
+        let is_source =
+            component.and_then(|component| component.source.as_ref()).is_some_and(|source| source.path() == path);
+        match (program, needs) {
+            // It reads its certificates at each handshake, and ignores its list of members while it has data.
+            (Program::Etcd, _) => is_named && change.changes_trust(),
+            _ if path == Path::new(hosts_file::PATH) => program != Program::Apiserver,
+            (_, Some(needs)) => {
+                is_named || is_source || needs.files.get(path).is_some_and(|file| file.readers.contains(&program))
+            }
+            (_, None) => OF_NETWORK.iter().all(|dir| !path.starts_with(dir)),
+        }
+    })
+}
+
+/// The restart of these components of one host.
+pub(in crate::steps) fn recycle(cx: &Ctx, node: &Node, components: &[&Component], outdated: Outdated) -> Recycle {
+    let apiserver = components.iter().find(|one| one.program == Program::Apiserver);
+    let delay = apiserver.and_then(|one| one.flag("shutdown-delay-duration")?.parse::<jiff::SignedDuration>().ok());
+    // The apiserver ends first, so that its clients move on instead of waiting for its etcd.
+    let mut ordered = components.to_vec();
+    ordered.sort_by_key(|one| one.program != Program::Apiserver);
+    let serves = apiserver.is_some_and(|one| one.is_listening()) && cx.answering().count() > 1;
+    Recycle {
+        host: node.name.to_string(),
+        parts: ordered.iter().filter_map(|one| Part::of(one, cx.layout(node).kube.kubelet_unit())).collect(),
+        outdated,
+        delay: delay.and_then(|delay| u32::try_from(delay.as_secs().min(600)).ok()).unwrap_or(0),
+        api: apiserver.map(|_| cx.api_at(node)),
+        detours: if serves {
+            Detour::around(&cx.observed.balancers, &node.name, cx.cluster.api_port(node))
+        } else {
+            Vec::new()
+        },
+    }
+}
+
+pub(super) fn is_pod(component: &Component) -> bool {
+    matches!(component.runs, Runs::StaticPod(_))
+}

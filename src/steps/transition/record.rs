@@ -1,0 +1,163 @@
+//! Records on the masters that a transition has begun, and that it has ended.
+
+use std::sync::Arc;
+
+use futures::future::try_join_all;
+
+use super::{Transition, leftovers};
+use crate::{
+    actions::{admin_config::FetchAdminConfig, run::RunOps},
+    inspect::transition::{Record, Vault},
+    remote::{
+        Op, Put, SecretBytes,
+        op::{FileWrite, Owner},
+    },
+    steps::prelude::*,
+};
+
+/// The change counts as unfinished from here on, so an approval that excludes its restarts must not begin it.
+pub const BEGIN: About = About::new("change.record", Risk::Disruptive, EtcdNeed::NotNeeded);
+pub const FINISH: About = About::new("change.finish", Risk::Reversible, EtcdNeed::NotNeeded);
+
+pub struct Begin(pub Arc<Transition>);
+pub struct Finish(pub Arc<Transition>);
+
+async fn read_all(cx: &Ctx) -> Result<Vec<Record>> {
+    let all = try_join_all(cx.answering().map(|master| Record::read(&cx.remote, &master.name))).await?;
+    Ok(all.into_iter().map(|record| *record.and_then(Result::ok).unwrap_or_default()).collect())
+}
+
+/// The newest record, or the one that the transition is going to write.
+pub(super) async fn current(cx: &Ctx, transition: &Transition) -> Result<Record> {
+    let all = read_all(cx).await?.into_iter().chain([transition.record.clone()]);
+    Ok(all.max_by_key(|record| record.serial).unwrap_or_default())
+}
+
+fn json_file(path: &str, value: &impl serde::Serialize, backup: PathBuf) -> Result<FileWrite> {
+    let bytes = serde_json::to_vec_pretty(value).map_err(|why| ActionError::NotVerified(why.to_string()))?;
+    Ok(FileWrite {
+        path: path.into(),
+        content: Content::Secret(SecretBytes::new(bytes)),
+        mode: 0o600,
+        owner: Owner::root(),
+        backup,
+    })
+}
+
+pub(super) fn write(cx: &Ctx, record: &Record, vault: Option<&Vault>, plan: &mut Plan) -> Result<()> {
+    let mut files = Vec::new();
+    if let Some(vault) = vault {
+        files.push(json_file(
+            Vault::PATH,
+            vault,
+            cx.backup_path(&format!("{}.{}", BEGIN.kind, record.serial), Vault::PATH.as_ref()),
+        )?);
+    }
+    files.push(json_file(Record::PATH, record, cx.backup_path(BEGIN.kind, Record::PATH.as_ref()))?);
+    let ops: Vec<Op> = vec![
+        Do::MakeDir { path: Record::DIR.into(), mode: 0o700, owner: Owner::root() }.into(),
+        Put::WriteFiles { files }.into(),
+    ];
+    let title = tr!("record the progress in {dir} on each master", dir = Record::DIR);
+    let writes =
+        cx.answering().map(|master| RunOps { host: master.name.clone(), title: title.clone(), ops: ops.clone() });
+    plan.bookkeeping(|plan| plan.in_parallel(writes.collect()));
+    Ok(())
+}
+
+impl StepOn<Cluster> for Begin {
+    const ABOUT: &'static About = &BEGIN;
+    type State = Vec<Record>;
+
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
+        read_all(cx).await
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, all: &Self::State) -> Probe {
+        let wanted = &self.0.record;
+        if all.iter().all(|record| record == wanted) {
+            Probe::Done(tr!("the masters have recorded the change"))
+        } else if all.iter().any(|record| record.serial >= wanted.serial && record != wanted) {
+            Probe::Blocked(vec![super::files::changed_since(None, Record::PATH.as_ref())])
+        } else {
+            Probe::Todo(tr!("the change has not begun yet"))
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, _: &Cluster, _: Self::State, plan: &mut Plan) -> Result<()> {
+        let transition = &self.0;
+        plan.note(tr!("goal: {result}", result = transition.result));
+        for warning in transition.warnings.iter().chain(&transition.leftovers) {
+            plan.warn(warning);
+        }
+        write(cx, &transition.record, transition.vault.as_ref(), plan)?;
+        for master in cx.answering() {
+            plan.undo_run(&master.name, cx.restore(&BEGIN, Record::PATH.as_ref()));
+        }
+        if transition.vault.is_some() {
+            plan.note(tr!(
+                "until the rotation ends, {path} on each master holds the old and the new keys",
+                path = Vault::PATH
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn admin_config(cx: &Ctx) -> PathBuf {
+    cx.local_dir.join(&cx.backup_name).join("admin.conf")
+}
+
+impl StepOn<Cluster> for Finish {
+    const ABOUT: &'static About = &FINISH;
+    type State = Record;
+
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Record> {
+        current(cx, &self.0).await
+    }
+
+    fn starts_question(&self, _: &Ctx) -> bool {
+        true
+    }
+
+    fn probe(&self, _: &Ctx, _: &Cluster, record: &Record) -> Probe {
+        if self.0.work.is_some_and(|work| record.pending.contains_key(&work)) {
+            Probe::Todo(tr!("the change is not marked as finished yet"))
+        } else {
+            Probe::Done(self.0.result.clone())
+        }
+    }
+
+    async fn preview(&self, cx: &Ctx, _: &Cluster, mut record: Record, plan: &mut Plan) -> Result<()> {
+        let transition = &self.0;
+        plan.add(FetchAdminConfig { at: cx.api_at(cx.source()), to: admin_config(cx) });
+        for (host, path) in &transition.obsolete {
+            plan.run(host, Do::RemoveFiles { paths: vec![path.clone()] });
+        }
+        record.serial += 1;
+        record.pending.retain(|work, _| Some(*work) != transition.work);
+        let mut pods = transition.pods.clone();
+        pods.api_clients |= record.pods.api_clients;
+        pods.using.append(&mut record.pods.using);
+        // The workloads that a move does not restart keep the mark of an earlier transition.
+        if record.pods.api_clients && !transition.pods.api_clients {
+            pods.stamp = record.pods.stamp;
+            pods.only_system = record.pods.only_system;
+        }
+        record.pods = pods;
+        let needs_keys = record.open_rotation().is_some();
+        let vault = transition.vault.as_ref().map(|vault| Vault {
+            signing_keys: vault.signing_keys.iter().filter(|_| needs_keys).cloned().collect(),
+            ..Vault::default()
+        });
+        write(cx, &record, vault.as_ref(), plan)
+    }
+
+    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Record, found: String) -> Result<Vec<String>> {
+        let transition = &self.0;
+        let mut results = vec![found, tr!("admin kubeconfig: {path}", path = admin_config(cx).display())];
+        results.extend(transition.leftovers.iter().cloned());
+        results.extend(leftovers::in_api(cx, &transition.substitution, &transition.pods).await);
+        Ok(results)
+    }
+}
