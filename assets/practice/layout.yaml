@@ -1,6 +1,6 @@
 # Files on the hosts of a practice cluster, by role. The paths are those of the written runbook.
 free_mib: 40960
-tools: [systemctl, journalctl, sha256sum, stat, find, sed, tar, getent, groupadd, useradd, userdel, runuser, hostnamectl]
+tools: [systemctl, journalctl, sha256sum, stat, find, sed, tar, getent, groupadd, useradd, userdel, runuser, hostnamectl, iptables]
 every:
   users: []
   files:

@@ -38,7 +38,11 @@ impl Roster {
         let mut cluster = cluster_of(&before, options)?;
         let removed = std::mem::take(&mut cluster.masters.remove);
         cluster.masters.keep.extend(removed.into_iter().map(|node| Node { role: Role::Existing, ..node }));
-        if scenario.layout.is_some() {
+        for master in &mut cluster.masters.keep {
+let differs = scenario.hosts.get(master.name.as_str());
+master.address = differs.and_then(|differs| differs.former_address).unwrap_or(master.address);
+}
+if scenario.layout.is_some() {
             // For installers, the first master is special, also if it leaves.
             cluster.masters.keep.sort_by_key(|master| master.address);
         }

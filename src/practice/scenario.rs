@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, roster::Group};
 use crate::{lang::Words, old_names, remote::op::Owner};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 15] = [
+const BUILT_IN: [(&str, &str); 19] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -24,6 +24,10 @@ const BUILT_IN: [(&str, &str); 15] = [
     ("production", include_str!("../../assets/practice/production.yaml")),
     ("all-expired", include_str!("../../assets/practice/all-expired.yaml")),
     ("full-etcd", include_str!("../../assets/practice/full-etcd.yaml")),
+("new-name", include_str!("../../assets/practice/new-name.yaml")),
+("new-addresses", include_str!("../../assets/practice/new-addresses.yaml")),
+("ca-expiring", include_str!("../../assets/practice/ca-expiring.yaml")),
+("leaked-key", include_str!("../../assets/practice/leaked-key.yaml")),
 ];
 
 pub(super) const KUBECONFIG: &str = include_str!("../../assets/practice/layouts/kubeconfig");
@@ -69,6 +73,8 @@ pub struct Scenario {
     pub keys: u32,
     /// Lifetime of all certificates but the CAs, in days. They were issued 400 days ago.
     pub certificates_last: Option<i64>,
+/// The same for the CAs of Kubernetes and of the front proxy.
+pub cas_last: Option<i64>,
     /// Hosts of the cluster file that are not part of the cluster yet.
     #[serde(default)]
     pub new: Vec<String>,
@@ -96,6 +102,8 @@ pub struct HostDiffers {
     /// Whether SELinux is enforcing; `None` if the host has no SELinux.
     pub selinux: Option<bool>,
     pub free_mib: Option<u64>,
+/// The address with which it was installed, if it has rebooted with the one in `cluster` since.
+pub former_address: Option<IpAddr>,
     /// Name in `/etc/hostname`.
     pub hostname: Option<String>,
     /// Name of the etcd member, if it differs from the name of the host.

@@ -57,7 +57,7 @@ impl<'a> Template<'a> {
         // kubeadm signs other certificates for new masters. Here, all have the same, unless the layout describes its own.
         let masters = roster.group(if other.is_some() { Group::Planned } else { Group::Master });
         let addresses: Vec<_> = masters.iter().map(|master| master.address).collect();
-        let mut made = kube::pki::make(&addresses, other.is_some(), scenario.certificates_last)?;
+        let mut made = kube::pki::make(&addresses, other.is_some(), scenario)?;
         made.extend(etcd_files(scenario, roster)?);
         let mut template = Self { scenario, roster, other, made, contents: RefCell::default() };
         for specs in other.iter().flat_map(|other| [&other.certificates, &other.etcd_certificates]) {

@@ -282,19 +282,25 @@ fn catch_up(world: &mut World, id: u64) {
         if cluster.leader_seen_by(process.member) == 0 {
             continue;
         }
-        if !process.joined {
-            process.joined = true;
+        let is_starting = !process.joined;
+if is_starting { process.joined = true;
             process.fetching = process.fetching.map(|_| now);
         }
         if process.progress(cluster, now) >= 1.0 {
             process.fetching = None;
         }
         if let Some(member) = cluster.members.get_mut(&process.member)
-            && member.name != process.config.name
+            && (member.name != process.config.name || (is_starting && has_moved(member, process)))
         {
             member.name.clone_from(&process.config.name);
             member.client_urls.clone_from(&process.config.advertise_client);
             cluster.index += 1;
         }
     }
+}
+
+/// Whether a member has published an IP address on which it no longer listens.
+fn has_moved(member: &Member, process: &Process) -> bool {
+    let has_address = |url: &String| url.trim_start_matches("https://").parse::<SocketAddr>().is_ok();
+    member.client_urls != process.config.advertise_client && member.client_urls.iter().any(has_address)
 }

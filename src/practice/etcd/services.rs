@@ -203,8 +203,12 @@ impl pb::PbClusterService for At {
         .await
     }
 
-    async fn member_update(&self, _: Request<pb::PbMemberUpdateRequest>) -> Answer<pb::PbMemberUpdateResponse> {
-        unknown("MemberUpdate")
+    async fn member_update(&self, request: Request<pb::PbMemberUpdateRequest>) -> Answer<pb::PbMemberUpdateResponse> {
+let request = request.into_inner();
+self.change("etcd member update", |cluster, _, header| {
+rules::update(cluster, request.id, &request.peer_ur_ls)?;
+Ok(pb::PbMemberUpdateResponse { header: Some(header), members: list(cluster) })
+}).await
     }
 
     async fn member_list(&self, _: Request<pb::PbMemberListRequest>) -> Answer<pb::PbMemberListResponse> {

@@ -26,6 +26,7 @@ mod resources;
 pub mod server;
 pub mod serving;
 mod state;
+mod token_controller;
 pub mod tokens;
 
 pub use state::{Kube, listener, powered_off, settle, started, stopped, wake};

@@ -1,5 +1,7 @@
 //! Service account tokens, signed and verified with the keys on the hosts.
 
+use std::collections::BTreeSet;
+
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use ring::{
     rand::SystemRandom,
@@ -14,24 +16,31 @@ use crate::{pki::PrivateKey, remote::op::sha256_hex};
 /// Issuer of the tokens in Secrets.
 const LEGACY: &str = "kubernetes/serviceaccount";
 
-/// Public key that verifies tokens.
+/// The public keys that verify tokens.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Verifier(Vec<u8>);
+pub struct Verifier(BTreeSet<Vec<u8>>);
 
 impl Verifier {
-    /// Reads a certificate, a public key or a private key (PEM).
+    /// Reads certificates, public keys and private keys (PEM).
     pub fn from_pem(pem: &[u8]) -> Option<Self> {
-        if let Ok(der) = CertificateDer::from_pem_slice(pem) {
-            let (_, cert) = x509_parser::parse_x509_certificate(&der).ok()?;
-            return Some(Self(cert.public_key().subject_public_key.data.to_vec()));
-        }
-        let spki = match SubjectPublicKeyInfoDer::from_pem_slice(pem) {
-            Ok(der) => der.to_vec(),
-            Err(_) => PrivateKey::from_pem(pem).ok()?.public_key_der().to_vec(),
-        };
-        let (_, info) = SubjectPublicKeyInfo::from_der(&spki).ok()?;
-        Some(Self(info.subject_public_key.data.to_vec()))
+        let text = String::from_utf8_lossy(pem);
+        let blocks = text.split("-----BEGIN").skip(1).map(|rest| format!("-----BEGIN{rest}"));
+        let keys: BTreeSet<_> = blocks.filter_map(|block| public_key(block.as_bytes())).collect();
+        (!keys.is_empty()).then_some(Self(keys))
     }
+}
+
+fn public_key(pem: &[u8]) -> Option<Vec<u8>> {
+    if let Ok(der) = CertificateDer::from_pem_slice(pem) {
+        let (_, cert) = x509_parser::parse_x509_certificate(&der).ok()?;
+        return Some(cert.public_key().subject_public_key.data.to_vec());
+    }
+    let spki = match SubjectPublicKeyInfoDer::from_pem_slice(pem) {
+        Ok(der) => der.to_vec(),
+        Err(_) => PrivateKey::from_pem(pem).ok()?.public_key_der().to_vec(),
+    };
+    let (_, info) = SubjectPublicKeyInfo::from_der(&spki).ok()?;
+    Some(info.subject_public_key.data.to_vec())
 }
 
 /// Token for a Secret, as the controller-manager creates it. It never expires.
@@ -80,7 +89,7 @@ fn sign(pem: &[u8], claims: &Value) -> Option<String> {
 pub fn user(token: &str, key: &Verifier, issuer: &str, now: i64) -> Option<String> {
     let (text, signature) = token.rsplit_once('.')?;
     let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
-    UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, &key.0).verify(text.as_bytes(), &signature).ok()?;
+    key.0.iter().find(|key| UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, key).verify(text.as_bytes(), &signature).is_ok())?;
     let claims: Value = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text.split_once('.')?.1).ok()?).ok()?;
     let known = claims["iss"] == LEGACY || claims["iss"] == issuer;
     let holds = claims["exp"].as_i64().is_none_or(|end| now < end);
