@@ -5696,3 +5696,847 @@ restore.masters:
           - 其证书会在恢复后失效
           - 它们参与 etcd 的 quorum
         why: 运行中的 apiserver 会把缓存与恢复的数据混在一起。
+
+change.record:
+  expected_seconds: 2
+  en:
+    interrupts: the components that later steps restart
+    title: Record the start of the change
+    what: >-
+      Records on each master that the change has begun, and which components have to restart. In a CA rotation, it also
+      stores the old and the new keys there, readable only by root. This step restarts nothing, but the next ones do.
+    why: >-
+      Once the files are replaced, they no longer show which restarts are still needed. With this record, you can
+      continue an interrupted run, even from a different jump host. The step counts as disruptive because the change
+      cannot finish without those restarts.
+    runbook: >-
+      The runbook has no procedure for changing CAs or addresses.
+    verify: All reachable masters have the same record.
+    undo:
+      short: restores the previous record (CA extension only)
+      until: the old certificates expire (CA extension only)
+      cost: >-
+        none; to reverse a rotation, use `--round back`; to reverse an address change, restore the old addresses and run
+        `banister repair`
+  zh:
+    interrupts: 后续步骤要重启的组件
+    title: 记录变更开始
+    what: >-
+      在每台 master 上记录变更已开始，以及需要重启的组件。轮换 CA 时，还会保存新旧密钥，只有 root 能读取。这一步不重启任何组件，但后续步骤会重启。
+    why: >-
+      文件替换后，就无法再从文件判断还有哪些组件需要重启。有了这份记录，即使换一台跳板机也能继续中断的任务。变更必须经过重启才能完成，因此这一步按会中断服务的步骤处理。
+    runbook: >-
+      手册没有变更 CA 或地址的步骤。
+    verify: 所有可达 master 上的记录一致。
+    undo:
+      short: 恢复之前的记录（仅限 CA 延期）
+      until: 旧证书过期之前（仅限 CA 延期）
+      cost: 无；回滚轮换需使用 `--round back`；回滚地址变更需先恢复旧地址，再运行 `banister repair`
+  questions:
+    change-record:
+      answer: fixed
+      en:
+        ask: Why is the progress recorded on the masters?
+        choices:
+          - So that any jump host can continue the change
+          - So that kubelet knows which pods it has to restart
+          - So that kubeadm can roll it back
+        why: >-
+          banister reads the record over SSH, so it needs neither the API nor the machine on which the change began.
+      zh:
+        ask: 为什么把进度记录在 master 上？
+        choices:
+          - 以便从任意跳板机继续变更
+          - 以便 kubelet 知道要重启哪些 Pod
+          - 以便 kubeadm 回滚
+        why: >-
+          banister 通过 SSH 读取记录，既不依赖 API，也不依赖发起变更的机器。
+
+change.files:
+  expected_seconds: 5
+  en:
+    interrupts: static pods whose manifests change
+    title: Update certificates and settings
+    what: >-
+      Replaces the certificates, keys, kubeconfigs and settings that the change affects on all reachable hosts. Keeps a
+      rollback copy of each file. A static pod restarts if its manifest changes, and a proxy reloads if its
+      configuration changes.
+    why: >-
+      The same CA or address appears in many files, and a missed copy may not cause a failure until the next reboot. If
+      a file has changed since the plan was made, banister stops instead of overwriting it.
+    runbook: >-
+      The runbook considers replacing the CA, but gives up because it is unclear which files must change. It does not
+      cover address changes.
+    verify: Each file has the checksum of its planned content.
+    undo:
+      short: restores the old files, and restarts the components
+      until: the old certificates expire (CA extension only)
+      cost: >-
+        the affected components restart again; to reverse a rotation, use `--round back`; to reverse an address change,
+        restore the old addresses and run `banister repair`
+  zh:
+    interrupts: manifest 有变更的静态 Pod
+    title: 更新证书和配置
+    what: >-
+      在所有可达主机上替换此次变更涉及的证书、密钥、kubeconfig 和配置。每个文件都保留回滚副本。manifest 有变更的静态 Pod 会重启，配置有变更的代理会重新加载。
+    why: >-
+      同一个 CA 或地址会出现在许多文件中，遗漏的副本可能到下次重启主机时才引发故障。如果文件在生成计划后被修改过，banister 会停止，不会覆盖它。
+    runbook: >-
+      手册考虑过更换 CA，但因不清楚要替换哪些文件而放弃。手册不涉及地址变更。
+    verify: 每个文件的校验和都与计划写入的内容一致。
+    undo:
+      short: 恢复旧文件并重启组件
+      until: 旧证书过期之前（仅限 CA 延期）
+      cost: 受影响的组件会再次重启；回滚轮换需使用 `--round back`；回滚地址变更需先恢复旧地址，再运行 `banister repair`
+  questions:
+    change-files:
+      answer: fixed
+      en:
+        ask: What happens if someone edits one of these files after the plan was made?
+        choices:
+          - banister stops
+          - banister merges both changes
+          - banister overwrites the edit
+        why: >-
+          banister compares the checksums first. Run it again to get a plan that is based on the edited file.
+      zh:
+        ask: 如果生成计划后有人修改了其中一个文件，会怎样？
+        choices:
+          - banister 会停止
+          - banister 会合并两处修改
+          - banister 会覆盖该修改
+        why: >-
+          banister 会先比对校验和。重新运行即可根据修改后的文件生成计划。
+
+change.restart:
+  expected_seconds: 90
+  en:
+    interrupts: one master at a time; with one or two, the API
+    title: Restart the affected components
+    what: >-
+      Restarts the components that still use the old files, and starts the affected ones that are down. etcd and the
+      apiservers restart one host at a time, or together if etcd has no quorum. The workers' kubelets follow, then the
+      controller-managers and schedulers. Application pods keep running.
+    why: >-
+      Many components read their CAs, keys and addresses only at startup. Open connections keep working, so a missed
+      restart can go unnoticed for weeks. The kubelets restart before the controller-managers, which would evict pods
+      from nodes that are not Ready.
+    runbook: >-
+      The runbook has no such step. A common mistake is to skip etcd, which reloads its certificates but not its CAs.
+    verify: Each affected component runs as a new process.
+    undo:
+      short: "not needed: it only restarts"
+      until: nothing to undo
+      cost: none
+  zh:
+    interrupts: 每次一台 master；不足三台时为整个 API
+    title: 重启受影响的组件
+    what: >-
+      重启仍在使用旧文件的组件，并启动受影响且已停止的组件。etcd 和 apiserver 逐台重启；etcd 没有 quorum（多数派）时则同时重启。随后是 worker 的 kubelet，再后是 controller-manager 和 scheduler。应用 Pod 继续运行。
+    why: >-
+      许多组件只在启动时读取 CA、密钥和地址。已建立的连接仍然可用，因此漏掉的重启可能几周都不会被发现。kubelet 先于 controller-manager 重启，否则后者会驱逐未 Ready 节点上的 Pod。
+    runbook: >-
+      手册没有这一步。常见的错误是漏掉 etcd：它会重新加载证书，但不会重新加载 CA。
+    verify: 每个受影响的组件都以新进程运行。
+    undo:
+      short: 不需要：只做重启
+      until: 无需回滚
+      cost: 无
+  questions:
+    change-restart:
+      answer: fixed
+      en:
+        ask: Which files does etcd read only at startup?
+        choices:
+          - The CA certificates that it trusts
+          - Its server certificate and key
+          - Its peer certificate and key
+        why: >-
+          etcd reads its own certificates and keys at each TLS handshake, but a changed CA needs a restart.
+      zh:
+        ask: etcd 只在启动时读取哪些文件？
+        choices:
+          - 它所信任的各个 CA 的证书
+          - 服务端证书和密钥
+          - peer 证书和密钥
+        why: >-
+          etcd 在每次 TLS 握手时读取自己的证书和密钥，但 CA 变更后必须重启。
+
+change.tokens:
+  expected_seconds: 20
+  en:
+    interrupts: kubectl logs and exec, briefly
+    title: Refresh the tokens of running pods
+    what: >-
+      Restarts kubelet on each node, so that it requests new service account tokens for its pods. The pods keep running.
+    why: >-
+      The key that signs tokens has changed, but kubelet can take up to a day to refresh a token by itself. This step
+      follows the restart of all apiservers, so none of them still signs with the previous key.
+    runbook: >-
+      The runbook does not cover rotating the service account key.
+    verify: Each kubelet has restarted after the apiservers.
+    undo:
+      short: "not needed: it only restarts"
+      until: nothing to undo
+      cost: none
+  zh:
+    interrupts: kubectl logs 和 exec（短暂）
+    title: 刷新运行中 Pod 的 token
+    what: >-
+      重启每个节点的 kubelet，让它为 Pod 申请新的 service account token。Pod 继续运行。
+    why: >-
+      签发 token 的密钥已变更，但 kubelet 自行刷新 token 最长需要一天。这一步在所有 apiserver 重启之后执行，因此不会再有 apiserver 用之前的密钥签发。
+    runbook: >-
+      手册不涉及 service account 密钥的轮换。
+    verify: 每个 kubelet 都已在 apiserver 之后重启。
+    undo:
+      short: 不需要：只做重启
+      until: 无需回滚
+      cost: 无
+  questions:
+    change-tokens:
+      answer: fixed
+      en:
+        ask: What happens to running pods when their kubelet restarts?
+        choices:
+          - They keep running, and get new tokens
+          - They are evicted, and start on other nodes
+          - They restart with their old tokens
+        why: >-
+          kubelet replaces the token files inside the running pods. A program that reads its token only once still needs
+          a restart.
+      zh:
+        ask: kubelet 重启时，运行中的 Pod 会怎样？
+        choices:
+          - 继续运行，并获得新 token
+          - 被驱逐，然后在其他节点上启动
+          - 带着旧 token 重启
+        why: >-
+          kubelet 会替换运行中 Pod 的 token 文件。只读取一次 token 的程序仍需重启。
+
+change.objects:
+  expected_seconds: 10
+  en:
+    interrupts: copies of replaced tokens, permanently
+    title: Update ConfigMaps and Secrets
+    what: >-
+      Updates outdated CAs, certificates and addresses in the ConfigMaps and Secrets of kubeadm, kube-proxy and Calico.
+      If the service account key has changed, it replaces the tokens stored in Secrets. Deletes kubeadm-certs and
+      extension-apiserver-authentication if the change makes them obsolete; the apiservers recreate the latter.
+    why: >-
+      Pods and joining nodes get their CAs and addresses from these objects, so the objects must match the files on the
+      hosts. Kubernetes does not replace a stored token when the signing key changes. Copies of a replaced token stop
+      working immediately, including those outside the cluster.
+    runbook: >-
+      The runbook has no such step. A common mistake is to forget cluster-info, so that the next `kubeadm join` fails.
+    verify: The objects have the current CAs, tokens and addresses.
+    undo:
+      short: restores the edited objects (CA extension only)
+      until: the old certificates expire (CA extension only)
+      cost: deleted objects and replaced tokens are not restored
+  zh:
+    interrupts: 被替换 token 的副本（永久失效）
+    title: 更新 ConfigMap 和 Secret
+    what: >-
+      更新 kubeadm、kube-proxy 和 Calico 的 ConfigMap 与 Secret 中过时的 CA、证书和地址。如果 service account 密钥已变更，还会替换 Secret 中保存的 token。kubeadm-certs 和 extension-apiserver-authentication 因变更而过时的，会被删除；后者由 apiserver 重新创建。
+    why: >-
+      Pod 和新加入的节点从这些对象获取 CA 和地址，因此对象必须与主机上的文件一致。签名密钥变更时，Kubernetes 不会自动替换已保存的 token。token 被替换后，其副本立即失效，集群外的副本也不例外。
+    runbook: >-
+      手册没有这一步。常见的错误是漏掉 cluster-info，导致下一次 `kubeadm join` 失败。
+    verify: 各对象中的 CA、token 和地址均为当前值。
+    undo:
+      short: 恢复修改过的对象（仅限 CA 延期）
+      until: 旧证书过期之前（仅限 CA 延期）
+      cost: 已删除的对象和已替换的 token 不会恢复
+  questions:
+    change-objects:
+      answer: fixed
+      en:
+        ask: >-
+          A CI job uses a copy of a token from a Secret. When does the copy stop working if that token is replaced?
+        choices:
+          - Immediately
+          - After about an hour
+          - When the apiservers restart
+        why: >-
+          The apiserver compares such a token with the one in its Secret. Give the new token to the job.
+      zh:
+        ask: CI 任务使用某个 Secret 中 token 的副本。该 token 被替换后，副本何时失效？
+        choices:
+          - 立即失效
+          - 约一小时后
+          - apiserver 重启时
+        why: >-
+          apiserver 会把这类 token 与 Secret 中的值比对。需要把新 token 提供给该任务。
+
+change.pods:
+  expected_seconds: 60
+  en:
+    interrupts: pods of the affected workloads
+    title: Restart the affected workloads
+    what: >-
+      Restarts the workloads that may still use an old CA, token or address, as their update strategies allow. This
+      covers Deployments, DaemonSets and StatefulSets in the system namespaces. After a change of CAs or keys, it can
+      also cover applications with their own service account, unless you used --skip-apps.
+    why: >-
+      Many programs read the CA, their token and the API address only at startup. A CA rotation waits until the
+      workloads that were Ready are Ready again. Other changes can follow an outage, so they wait up to two minutes and
+      then list the workloads that are not Ready.
+    runbook: >-
+      The runbook has no such step. By hand, you would run `kubectl rollout restart` for each workload.
+    verify: The workloads have restarted, or the unfinished ones are listed.
+    undo:
+      short: "not needed: it only restarts"
+      until: nothing to undo
+      cost: none
+  zh:
+    interrupts: 受影响工作负载的 Pod
+    title: 重启受影响的工作负载
+    what: >-
+      按各自的更新策略，重启可能仍在使用旧 CA、token 或地址的工作负载。范围是系统命名空间中的 Deployment、DaemonSet 和 StatefulSet。变更 CA 或密钥后，还可能包括使用专用 service account 的应用，除非指定了 --skip-apps。
+    why: >-
+      许多程序只在启动时读取 CA、token 和 API 地址。轮换 CA 时，会等待原本 Ready 的工作负载全部恢复 Ready。其他变更可能发生在故障之后，因此最多等待两分钟，然后列出未 Ready 的工作负载。
+    runbook: >-
+      手册没有这一步。手动操作时，需要对每个工作负载执行 `kubectl rollout restart`。
+    verify: 工作负载已重启，或已列出未完成的工作负载。
+    undo:
+      short: 不需要：只做重启
+      until: 无需回滚
+      cost: 无
+  questions:
+    change-pods:
+      answer: fixed
+      en:
+        ask: Why can a pod need a restart after its ca.crt has been updated?
+        choices:
+          - Many programs read the file only at startup
+          - kubelet locks the file until then
+          - The update revokes the pod's token
+        why: >-
+          kubelet updates the file in the running pod, but the program can still have the old CA in memory.
+      zh:
+        ask: 为什么 Pod 的 ca.crt 更新后，可能仍需重启？
+        choices:
+          - 许多程序只在启动时读取该文件
+          - kubelet 会锁定该文件
+          - 更新会吊销 Pod 的 token
+        why: >-
+          kubelet 会更新运行中 Pod 的文件，但程序内存中可能仍是旧 CA。
+
+change.verify:
+  expected_seconds: 10
+  en:
+    title: Verify the changed cluster
+    what: >-
+      Checks on new connections that etcd, the apiservers and the nodes are healthy. In a CA rotation, it also checks
+      tokens and APIServices, and that retired keys are no longer trusted. After an address change, it checks that the
+      Nodes and the `kubernetes` Service have no old address.
+    why: >-
+      Certificates are checked only when a connection is opened. Existing connections can therefore hide a mistake until
+      the next restart.
+    runbook: >-
+      The runbook has no such step. A successful `kubectl get nodes` tests only one apiserver.
+    verify: etcd, the apiservers and the nodes are healthy.
+    undo:
+      short: "not needed: it only checks"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 验证变更后的集群
+    what: >-
+      通过新连接检查 etcd、apiserver 和节点是否正常。轮换 CA 时，还会检查 token 和 APIService，并确认已停用的密钥不再受信任。地址变更后，检查 Node 和 `kubernetes` Service 中是否还有旧地址。
+    why: >-
+      证书只在建立连接时校验。因此已建立的连接可能掩盖错误，直到下次重启才暴露。
+    runbook: >-
+      手册没有这一步。`kubectl get nodes` 执行成功只能验证一个 apiserver。
+    verify: etcd、apiserver 和节点均正常。
+    undo:
+      short: 不需要：只做检查
+      until: 无需回滚
+      cost: 无
+
+change.finish:
+  expected_seconds: 3
+  en:
+    title: Finish the change
+    what: >-
+      Marks a recorded change as finished on the masters, and saves the current admin kubeconfig on this machine.
+      Deletes the temporary files and stored keys that are no longer needed, and lists what you have to update yourself.
+      If no change is recorded as unfinished, it changes nothing.
+    why: >-
+      Until this step, `banister check` reports the change as unfinished. Kubeconfigs outside the cluster are not
+      updated, so yours may still have an old CA, certificate or address.
+    runbook: >-
+      The runbook has no such step.
+    verify: The record on the masters no longer lists the change as unfinished.
+    undo:
+      short: "not needed: it only records the result and cleans up"
+      until: nothing to undo
+      cost: none; the saved kubeconfig stays on this machine
+  zh:
+    title: 完成变更
+    what: >-
+      在 master 上把已记录的变更标记为完成，并将当前的管理员 kubeconfig 保存到本机。删除不再需要的临时文件和暂存密钥，并列出需要你自行更新的内容。如果没有未完成的变更记录，则不作改动。
+    why: >-
+      在这一步之前，`banister check` 会报告变更未完成。集群外的 kubeconfig 不会被更新，因此你的 kubeconfig 中可能仍是旧的 CA、证书或地址。
+    runbook: >-
+      手册没有这一步。
+    verify: master 上的记录不再显示此变更未完成。
+    undo:
+      short: 不需要：只记录结果并清理
+      until: 无需回滚
+      cost: 无；已保存的 kubeconfig 仍留在本机
+  questions:
+    change-finish:
+      answer: fixed
+      en:
+        ask: Which kubeconfigs do you have to update yourself?
+        choices:
+          - Those on laptops and in CI
+          - Those of the controller-managers
+          - Those of the kubelets
+        why: >-
+          banister updates the files on the cluster's hosts. It cannot find copies on other machines.
+      zh:
+        ask: 哪些 kubeconfig 需要你自行更新？
+        choices:
+          - 个人电脑和 CI 中的
+          - controller-manager 使用的
+          - kubelet 使用的
+        why: >-
+          banister 会更新集群主机上的文件，但无法找到其他机器上的副本。
+
+move.data:
+  expected_seconds: 5
+  en:
+    title: Copy the data of stopped members
+    what: >-
+      Copies the data of each stopped etcd member to the rollback directory on its host. The original data stays in
+      place.
+    why: >-
+      A stopped member cannot provide a snapshot, so banister copies its files before it starts at the new address. Do
+      not put one member's copy back after it has run with the others, because it would lose writes that it has
+      acknowledged.
+    runbook: >-
+      The runbook does not cover address changes.
+    verify: Each stopped member has a copy of its data, with checksums.
+    undo:
+      short: "not needed: it only adds a copy"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 复制已停止成员的数据
+    what: >-
+      把每个已停止的 etcd 成员的数据复制到所在主机的回滚目录。原数据保持不变。
+    why: >-
+      已停止的成员无法提供快照，因此 banister 在它以新地址启动前复制其文件。成员与其他成员一起运行过之后，不要单独恢复它的副本，否则它会丢失已确认的写入。
+    runbook: >-
+      手册不涉及地址变更。
+    verify: 每个已停止的成员都有带校验和的数据副本。
+    undo:
+      short: 不需要：只新增副本
+      until: 无需回滚
+      cost: 无
+  questions:
+    move-data:
+      answer: fixed
+      en:
+        ask: Why does banister copy files instead of taking a snapshot?
+        choices:
+          - A snapshot needs a running member
+          - A snapshot does not include the Secrets
+          - A snapshot works only at the old address
+        why: >-
+          Snapshots are requested through etcd's API. A stopped member's files do not change, so a plain copy is
+          consistent.
+      zh:
+        ask: 为什么 banister 复制文件，而不是创建快照？
+        choices:
+          - 快照需要成员在运行
+          - 快照中不包含任何 Secret
+          - 快照只能在旧地址上使用
+        why: >-
+          快照要通过 etcd 的 API 获取。已停止成员的文件不会变化，因此直接复制即可保证一致。
+
+move.redirect:
+  expected_seconds: 2
+  en:
+    title: Redirect the old peer addresses
+    what: >-
+      Adds temporary NAT rules on each etcd host that redirect the old peer addresses to the new ones. The rules apply
+      only to etcd's peer port.
+    why: >-
+      The members connect to the peer URLs stored in etcd's data, and changing those requires quorum. With the
+      redirects, they regain quorum at the old URLs. No restore is needed, so they keep their IDs and their data.
+    runbook: >-
+      The runbook does not cover address changes.
+    verify: Each etcd host has a rule for each member that has moved.
+    undo:
+      short: "not needed: a later step removes the rules"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 重定向旧的 peer 地址
+    what: >-
+      在每台 etcd 主机上添加临时 NAT 规则，把旧的 peer 地址重定向到新地址。规则只作用于 etcd 的 peer 端口。
+    why: >-
+      成员按 etcd 数据中保存的 peer URL 互相连接，而修改这些 URL 需要 quorum（多数派）。有了重定向，成员就能通过旧 URL 重新形成 quorum。无需从备份恢复，成员 ID 和数据都保持不变。
+    runbook: >-
+      手册不涉及地址变更。
+    verify: 每台 etcd 主机上都有各个旧 peer 地址的规则。
+    undo:
+      short: 不需要：后续步骤会删除这些规则
+      until: 无需回滚
+      cost: 无
+  questions:
+    move-redirect:
+      answer: fixed
+      en:
+        ask: Why can banister not update the peer URLs first?
+        choices:
+          - Updating a member requires quorum
+          - Only learners can be updated
+          - The API must be running
+        why: >-
+          A majority must agree to the update, so the members first have to reach each other at the old URLs.
+      zh:
+        ask: 为什么 banister 不能先更新 peer URL？
+        choices:
+          - 更新成员信息需要 quorum
+          - 只能更新 learner
+          - 必须先启动 API
+        why: >-
+          更新需要多数成员同意，因此成员必须先能通过旧 URL 互相连接。
+
+move.members:
+  expected_seconds: 3
+  en:
+    interrupts: peer connections to the moved members
+    title: Update the peer URLs in etcd
+    what: >-
+      Sets the peer URL of each moved member to its new address, as `etcdctl member update` does. The members keep their
+      IDs and their data, and the number of voters stays the same.
+    why: >-
+      Peer URLs are stored in etcd's data, so editing flags does not change them. A member with an old URL can look
+      healthy because it still connects to the others. The outage comes later, when they move too or a new member joins.
+    runbook: >-
+      The runbook does not cover address changes.
+    verify: No peer URL in the member list has an old address.
+    undo:
+      short: restore the old addresses, and run the repair again
+      until: the old addresses are given to other hosts
+      cost: the moved masters are unavailable until that repair has finished
+  zh:
+    interrupts: 与地址已变更成员的 peer 连接
+    title: 更新 etcd 的 peer URL
+    what: >-
+      把地址已变更成员的 peer URL 改为新地址，相当于 `etcdctl member update`。成员 ID、数据和 voter 数量都不变。
+    why: >-
+      peer URL 保存在 etcd 的数据中，修改启动参数不会改变它。使用旧 URL 的成员仍会主动连接其他成员，因此可能看起来正常。等到其他成员也变更地址或有新成员加入时，才会出现故障。
+    runbook: >-
+      手册不涉及地址变更。
+    verify: 成员列表中的 peer URL 都不含旧地址。
+    undo:
+      short: 恢复旧地址，然后重新运行修复
+      until: 旧地址分配给其他主机之前
+      cost: 修复完成前，地址有变更的 master 不可用
+  questions:
+    move-members:
+      answer: fixed
+      en:
+        ask: Where does an existing member get the peer URLs of the others?
+        choices:
+          - From the member list in its data
+          - From its --initial-cluster flag, at startup
+          - From the Node objects
+        why: >-
+          etcd ignores --initial-cluster once it has data. Only a member update changes a stored peer URL.
+      zh:
+        ask: 现有成员从哪里获取其他成员的 peer URL？
+        choices:
+          - 自身数据中的成员列表
+          - 启动参数 --initial-cluster
+          - Node 对象
+        why: >-
+          etcd 有数据后就会忽略 --initial-cluster。只有 member update 才能修改已保存的 peer URL。
+
+move.direct:
+  expected_seconds: 2
+  en:
+    title: Remove the temporary redirects
+    what: >-
+      Removes the temporary NAT rules from each etcd host. The members now connect directly to the new addresses.
+    why: >-
+      The peer URLs have been updated, so the rules are no longer needed. A leftover rule would misdirect traffic if a
+      member later got one of the old addresses.
+    runbook: >-
+      The runbook does not cover address changes.
+    verify: No etcd host redirects an old address.
+    undo:
+      short: "not needed: etcd no longer uses the rules"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 删除临时重定向
+    what: >-
+      删除每台 etcd 主机上的临时 NAT 规则。成员现在直接连接新地址。
+    why: >-
+      peer URL 已更新，不再需要这些规则。如果日后有成员使用某个旧地址，残留的规则会把流量转发到错误的主机。
+    runbook: >-
+      手册不涉及地址变更。
+    verify: 所有 etcd 主机都不再重定向旧地址。
+    undo:
+      short: 不需要：etcd 已不再使用这些规则
+      until: 无需回滚
+      cost: 无
+  questions:
+    move-direct:
+      answer: fixed
+      en:
+        ask: Why is it safe to remove the redirects now?
+        choices:
+          - The peer URLs have been updated
+          - kube-proxy has taken over the NAT rules
+          - The members need them only for elections
+        why: >-
+          The member list has the new addresses, so no member connects to an old one.
+      zh:
+        ask: 为什么现在可以安全地删除重定向？
+        choices:
+          - peer URL 已更新
+          - kube-proxy 已接管这些规则
+          - 成员只在选举时需要重定向
+        why: >-
+          成员列表中已是新地址，不会再有成员连接旧地址。
+
+move.sans:
+  expected_seconds: 3
+  en:
+    title: Remove old addresses from SANs
+    what: >-
+      Reissues etcd's peer certificates without the old addresses. The keys stay the same, and nothing restarts.
+    why: >-
+      The certificates needed both addresses while the members connected through the redirects. An old address may later
+      belong to a different host, so they should no longer be valid for it. etcd reads the new files at the next TLS
+      handshake.
+    runbook: >-
+      The runbook does not cover address changes.
+    verify: Each file has the checksum of its new certificate.
+    undo:
+      short: restore the old addresses, and run the repair again
+      until: the old addresses are given to other hosts
+      cost: the moved masters are unavailable until that repair has finished
+  zh:
+    title: 从 SAN 中移除旧地址
+    what: >-
+      重新签发 etcd 的 peer 证书，去掉旧地址。密钥不变，也不重启任何组件。
+    why: >-
+      成员通过重定向连接期间，证书必须同时包含新旧地址。旧地址日后可能分配给其他主机，因此证书不应再对它有效。etcd 会在下一次 TLS 握手时读取新文件。
+    runbook: >-
+      手册不涉及地址变更。
+    verify: 每个文件的校验和都与新证书一致。
+    undo:
+      short: 恢复旧地址，然后重新运行修复
+      until: 旧地址分配给其他主机之前
+      cost: 修复完成前，地址有变更的 master 不可用
+  questions:
+    move-sans:
+      answer: fixed
+      en:
+        ask: Why did the peer certificates need the old addresses until now?
+        choices:
+          - A member verifies the address that it connects to
+          - The member ID is derived from the SANs
+          - The NAT rules read the certificates
+        why: >-
+          A redirect is invisible to TLS, so the certificate had to match the address in the old peer URL.
+      zh:
+        ask: 为什么此前 peer 证书必须包含旧地址？
+        choices:
+          - 成员会校验自己所连接的地址
+          - 成员 ID 由 SAN 生成
+          - NAT 规则会读取证书
+        why: >-
+          重定向对 TLS 是透明的，因此证书必须匹配旧 peer URL 中的地址。
+
+san.certs:
+  expected_seconds: 3
+  en:
+    title: Reissue the apiserver certificates
+    what: >-
+      Reissues the apiserver certificate of each master with the requested names added or removed. The key and all other
+      names stay the same. If a master lists the names in an OpenSSL configuration, that file is updated too.
+    why: >-
+      A client rejects a certificate that lacks the name it connects to. banister starts from each master's current
+      certificate, so names that were added by hand are kept. Most apiservers reload the file without a restart.
+    runbook: >-
+      The runbook changes the SANs only to add masters. `kubeadm certs renew` ignores new entries in certSANs.
+    verify: Each file has the checksum of its planned content.
+    undo:
+      short: restores the old certificates
+      until: the cluster uses an added name, or the old certificates expire
+      cost: clients that use an added name can no longer connect
+  zh:
+    title: 重新签发 apiserver 证书
+    what: >-
+      重新签发每台 master 的 apiserver 证书，添加或移除指定的名称。密钥和其他名称不变。如果 master 上的 OpenSSL 配置列出了这些名称，也会一并更新。
+    why: >-
+      如果证书缺少客户端所连接的名称，客户端会拒绝它。banister 以每台 master 的当前证书为基础，因此手动添加过的名称会保留。多数 apiserver 无需重启就会重新加载该文件。
+    runbook: >-
+      手册只在添加 master 时修改 SAN。`kubeadm certs renew` 会忽略 certSANs 中的新条目。
+    verify: 每个文件的校验和都与计划写入的内容一致。
+    undo:
+      short: 恢复旧证书
+      until: 集群开始使用新增名称或旧证书过期之前
+      cost: 使用新增名称的客户端将无法连接
+  questions:
+    san-certs:
+      answer: fixed
+      en:
+        ask: Do existing kubeconfigs need to change after you add a SAN?
+        choices:
+          - No, because the CA stays the same
+          - Yes, they embed the server certificate
+          - Yes, they need a new key
+        why: >-
+          Clients trust the CA rather than one certificate, and the new certificate still has the existing names.
+      zh:
+        ask: 添加 SAN 后，现有的 kubeconfig 需要修改吗？
+        choices:
+          - 不需要，因为 CA 没有变
+          - 需要，其中内嵌了服务端证书
+          - 需要，要换新密钥
+        why: >-
+          客户端信任的是 CA，而不是某一张证书，且新证书仍包含现有名称。
+
+san.restart:
+  expected_seconds: 30
+  en:
+    interrupts: one apiserver at a time
+    title: Restart apiserver on {host}
+    what: >-
+      Restarts this apiserver if it still serves the old certificate. With a single master, the API is unavailable
+      during the restart. Application pods keep running.
+    why: >-
+      An apiserver does not reload its certificate before Kubernetes 1.17, or if its pod mounts the file instead of the
+      directory. banister also plans this restart if it cannot read the version.
+    runbook: >-
+      The runbook changes the SANs only to add masters.
+    verify: The apiserver serves the certificate that is in its file.
+    undo:
+      short: restores the old certificate, and restarts the apiserver
+      until: the cluster uses an added name, or the old certificates expire
+      cost: this apiserver is unavailable again for about 30 s
+  zh:
+    interrupts: 每次一个 apiserver
+    title: 重启 {host} 的 apiserver
+    what: >-
+      如果此 apiserver 仍在提供旧证书，则重启它。只有一台 master 时，重启期间 API 不可用。应用 Pod 继续运行。
+    why: >-
+      如果 Kubernetes 版本低于 1.17，或 Pod 挂载的是单个文件而不是目录，apiserver 就不会重新加载证书。无法读取版本时，banister 也会安排重启。
+    runbook: >-
+      手册只在添加 master 时修改 SAN。
+    verify: apiserver 提供的证书与文件一致。
+    undo:
+      short: 恢复旧证书并重启 apiserver
+      until: 集群开始使用新增名称或旧证书过期之前
+      cost: 此 apiserver 会再次不可用约 30 秒
+  questions:
+    san-restart:
+      answer: fixed
+      en:
+        ask: When does a recent apiserver need a restart to serve a new certificate?
+        choices:
+          - If its pod mounts only that file
+          - If the added name is an IP address
+          - If it runs behind a load balancer
+        why: >-
+          A mount of a single file still points to the old file after that has been replaced on the host.
+      zh:
+        ask: 较新版本的 apiserver 在什么情况下需要重启才能使用新证书？
+        choices:
+          - Pod 只挂载该文件时
+          - 新增的名称是 IP 地址时
+          - 位于负载均衡器之后时
+        why: >-
+          主机上的文件被替换后，单文件挂载仍然指向旧文件。
+
+san.settings:
+  expected_seconds: 2
+  en:
+    title: Update certSANs in kubeadm-config
+    what: >-
+      Adds or removes the same names in `apiServer.certSANs` of the ConfigMap kubeadm-config. Nothing restarts.
+    why: >-
+      kubeadm creates the certificate of a new master from this list. Without the change, the next master would serve
+      different names than the existing ones.
+    runbook: >-
+      The runbook does not cover kubeadm clusters.
+    verify: certSANs has the added names, and none of the removed ones.
+    undo:
+      short: restores the old ConfigMap
+      until: the cluster uses an added name
+      cost: masters that join later get the previous names
+  zh:
+    title: 更新 kubeadm-config 的 certSANs
+    what: >-
+      在 ConfigMap kubeadm-config 的 `apiServer.certSANs` 中添加或移除相同的名称。不重启任何组件。
+    why: >-
+      kubeadm 根据此列表为新 master 生成证书。如果不修改，下一台 master 的证书名称就会与现有 master 不一致。
+    runbook: >-
+      手册不涉及 kubeadm 集群。
+    verify: certSANs 包含新增的名称，且不含已移除的名称。
+    undo:
+      short: 恢复旧的 ConfigMap
+      until: 集群开始使用新增名称之前
+      cost: 之后加入的 master 将使用变更前的名称
+  questions:
+    san-settings:
+      answer: fixed
+      en:
+        ask: When does a new entry in certSANs take effect?
+        choices:
+          - When kubeadm sets up the next master
+          - When an apiserver restarts
+          - When kubeadm renews certificates
+        why: >-
+          kubeadm reads the list when it creates a certificate. A renewal copies the names from the existing
+          certificate.
+      zh:
+        ask: certSANs 中的新条目何时生效？
+        choices:
+          - kubeadm 部署下一台 master 时
+          - apiserver 重启时
+          - kubeadm 续期证书时
+        why: >-
+          kubeadm 在创建证书时读取此列表。续期则沿用现有证书中的名称。
+
+san.verify:
+  expected_seconds: 5
+  en:
+    title: Verify the served certificates
+    what: >-
+      Connects to each apiserver directly, and waits until it serves the new certificate. Nothing is changed.
+    why: >-
+      A test through a load balancer can miss the one master that still serves the old certificate. Older apiservers
+      take up to a minute to reload the file.
+    runbook: >-
+      The runbook changes the SANs only to add masters.
+    verify: Each apiserver serves the certificate that is in its file.
+    undo:
+      short: "not needed: it only checks"
+      until: nothing to undo
+      cost: none
+  zh:
+    title: 验证 apiserver 提供的证书
+    what: >-
+      直接连接每个 apiserver，等待它提供新证书。不作改动。
+    why: >-
+      通过负载均衡器测试，可能漏掉仍在提供旧证书的那台 master。较旧版本的 apiserver 最长需要一分钟才会重新加载文件。
+    runbook: >-
+      手册只在添加 master 时修改 SAN。
+    verify: 每个 apiserver 提供的证书都与文件一致。
+    undo:
+      short: 不需要：只做检查
+      until: 无需回滚
+      cost: 无

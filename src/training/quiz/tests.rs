@@ -62,7 +62,15 @@ fn there_are_enough_questions_and_both_languages_ask_the_same() {
         assert!(!digits(&q.en.ask) || q.answer == Ask::Fixed, "{id}: {}", q.en.ask);
     }
     // These steps only read, so there are no questions about them.
-    let silent = ["kube.token", "verify.final", "certs.verify", "restore.verify", "repair.verify"];
+    let silent = [
+        "kube.token",
+        "verify.final",
+        "certs.verify",
+        "restore.verify",
+        "repair.verify",
+        "change.verify",
+        "san.verify",
+    ];
     for kind in crate::procedures::catalog::kinds().iter().map(|about| &about.kind).filter(|k| !silent.contains(k)) {
         assert!(!steps[*kind].questions.is_empty(), "no question at {kind}");
     }
