@@ -169,3 +169,7 @@
 "`banister repair` is blocked: {what}. {fix}": "`banister repair` 被阻断：{what}。{fix}"
 "Find the cause of an outage, and fix it step by step": "查找故障原因并逐步修复"
 "[plan] the run would be blocked: {blocker}": "[plan] 该任务会被阻断：{blocker}"
+"Make the API reachable under a new name": "让 API 可通过新名称访问"
+"Make the CAs last ten more years": "将 CA 延期到十年后"
+"Begin to replace all keys, and pause after the first round": "开始更换所有密钥，并在第一轮后暂停"
+"Replace only the key that signs tokens": "只更换签发 token 的密钥"

@@ -7,7 +7,6 @@
 "cannot create a new {key_type} key; keep the key in use": "无法生成新的 {key_type} 密钥；沿用正在使用的密钥"
 "the CA key does not match the CA certificate {subject}; find the key of this CA, then run again": "CA 密钥与 CA 证书 {subject} 不匹配；找到这个 CA 的密钥，然后重新运行"
 "{subject} cannot sign certificates ({why}); find the CA that issued the certificate in use": "{subject} 不能签发证书（{why}）；找到签发正在使用的证书的 CA"
-"the CA {subject} has expired or is not valid yet; renew the CA first": "CA {subject} 已过期或尚未生效；先为该 CA 续期"
 "{subject} was issued by {issuer}, not by {ca}; clients would reject a certificate from another CA: find the CA in use": "{subject} 由 {issuer} 签发，而不是 {ca}；客户端会拒绝由其他 CA 签发的证书：找到正在使用的 CA"
 "{subject} is a CA, and banister does not re-issue CAs; use the path of the server or client certificate": "{subject} 是 CA，banister 不会重新签发 CA；改用服务端或客户端证书的路径"
 "`{san}` is not a valid SAN; use an IP address or a DNS name": "`{san}` 不是有效的 SAN；使用 IP 地址或 DNS 名称"
@@ -37,3 +36,4 @@
 "its PEM text is truncated or damaged": "PEM 文本被截断或已损坏"
 "extra data after its end": "结尾之后有多余的数据"
 "the SANs are not a list": "SAN 不是列表"
+"the CA {subject} has expired or is not valid yet; check the clock, or run `banister ca extend`": "CA {subject} 已过期或尚未生效；检查时钟，或运行 `banister ca extend`"

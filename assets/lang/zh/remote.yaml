@@ -351,3 +351,6 @@
 "Making SELinux permissive weakens security: it only logs violations.": "把 SELinux 设为 permissive 会降低安全性：违规操作只记录，不拦截。"
 "Opening TCP ports {ports} to all addresses weakens security.": "向所有地址开放 TCP 端口 {ports} 会降低安全性。"
 "Setting ip_nonlocal_bind weakens security: any process can bind to any address.": "启用 ip_nonlocal_bind 会降低安全性：任何进程都能绑定任意地址。"
+"redirect port {port} of {old} to {new}": "将 {old} 的 {port} 端口重定向到 {new}"
+"remove the redirect of {old}": "删除 {old} 的重定向"
+"write {n} files": "写入 {n} 个文件"

@@ -596,3 +596,5 @@
 "`help {name}` lists the forms that work.": "`help {name}` 会列出支持的用法。"
 "The drill is not solved yet. Press q again to abandon it.": "演练尚未完成。再按一次 q 即放弃。"
 "Press Esc to return to the prompt, and confirm there.": "按 Esc 返回确认界面后再确认。"
+"Names or addresses to add:": "要添加的名称或地址："
+"Names or addresses to remove:": "要移除的名称或地址："
