@@ -82,10 +82,15 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     for fault in &scenario.faults {
         fault.strike(&mut world, cluster);
     }
-    for master in target.masters.keep.iter().filter(|master| cluster.node(&master.name).is_some_and(|installed| installed.address != master.address)) {
-world.change_address(&master.name, master.address);
-}
-take_out_of_balancer(&mut world, &target);
+    for master in target
+        .masters
+        .keep
+        .iter()
+        .filter(|master| cluster.node(&master.name).is_some_and(|installed| installed.address != master.address))
+    {
+        world.change_address(&master.name, master.address);
+    }
+    take_out_of_balancer(&mut world, &target);
     Ok(Practice::new(target, world))
 }
 

@@ -62,7 +62,9 @@ impl CertSpec {
         let subject = template.fill(&self.subject, node);
         let parts = subject.split('/').filter_map(|part| part.split_once('='));
         let subject: Vec<_> = parts.map(|(name, value)| (field(name), value)).collect();
-        let Some(ca) = ca else { return authority(params(&subject, ISSUED, template.scenario.cas_last.unwrap_or(self.days))) };
+        let Some(ca) = ca else {
+            return authority(params(&subject, ISSUED, template.scenario.cas_last.unwrap_or(self.days)));
+        };
         let mut params = match template.scenario.certificates_last {
             None if self.days <= ISSUED => params(&subject, RENEWED, self.days),
             lasts => params(&subject, ISSUED, lasts.unwrap_or(self.days)),

@@ -39,10 +39,10 @@ impl Roster {
         let removed = std::mem::take(&mut cluster.masters.remove);
         cluster.masters.keep.extend(removed.into_iter().map(|node| Node { role: Role::Existing, ..node }));
         for master in &mut cluster.masters.keep {
-let differs = scenario.hosts.get(master.name.as_str());
-master.address = differs.and_then(|differs| differs.former_address).unwrap_or(master.address);
-}
-if scenario.layout.is_some() {
+            let differs = scenario.hosts.get(master.name.as_str());
+            master.address = differs.and_then(|differs| differs.former_address).unwrap_or(master.address);
+        }
+        if scenario.layout.is_some() {
             // For installers, the first master is special, also if it leaves.
             cluster.masters.keep.sort_by_key(|master| master.address);
         }

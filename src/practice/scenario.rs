@@ -24,10 +24,10 @@ const BUILT_IN: [(&str, &str); 19] = [
     ("production", include_str!("../../assets/practice/production.yaml")),
     ("all-expired", include_str!("../../assets/practice/all-expired.yaml")),
     ("full-etcd", include_str!("../../assets/practice/full-etcd.yaml")),
-("new-name", include_str!("../../assets/practice/new-name.yaml")),
-("new-addresses", include_str!("../../assets/practice/new-addresses.yaml")),
-("ca-expiring", include_str!("../../assets/practice/ca-expiring.yaml")),
-("leaked-key", include_str!("../../assets/practice/leaked-key.yaml")),
+    ("new-name", include_str!("../../assets/practice/new-name.yaml")),
+    ("new-addresses", include_str!("../../assets/practice/new-addresses.yaml")),
+    ("ca-expiring", include_str!("../../assets/practice/ca-expiring.yaml")),
+    ("leaked-key", include_str!("../../assets/practice/leaked-key.yaml")),
 ];
 
 pub(super) const KUBECONFIG: &str = include_str!("../../assets/practice/layouts/kubeconfig");
@@ -73,8 +73,8 @@ pub struct Scenario {
     pub keys: u32,
     /// Lifetime of all certificates but the CAs, in days. They were issued 400 days ago.
     pub certificates_last: Option<i64>,
-/// The same for the CAs of Kubernetes and of the front proxy.
-pub cas_last: Option<i64>,
+    /// The same for the CAs of Kubernetes and of the front proxy.
+    pub cas_last: Option<i64>,
     /// Hosts of the cluster file that are not part of the cluster yet.
     #[serde(default)]
     pub new: Vec<String>,
@@ -102,8 +102,8 @@ pub struct HostDiffers {
     /// Whether SELinux is enforcing; `None` if the host has no SELinux.
     pub selinux: Option<bool>,
     pub free_mib: Option<u64>,
-/// The address with which it was installed, if it has rebooted with the one in `cluster` since.
-pub former_address: Option<IpAddr>,
+    /// The address with which it was installed, if it has rebooted with the one in `cluster` since.
+    pub former_address: Option<IpAddr>,
     /// Name in `/etc/hostname`.
     pub hostname: Option<String>,
     /// Name of the etcd member, if it differs from the name of the host.

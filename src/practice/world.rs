@@ -89,13 +89,15 @@ impl World {
     }
 
     /// Reboots a host with another address. None of its files change.
-pub fn change_address(&mut self, name: &HostName, address: std::net::IpAddr) {
-self.power(name, Power::Down);
-if let Some(host) = self.hosts.get_mut(name) { host.address = address; }
-self.power(name, Power::Up);
-}
+    pub fn change_address(&mut self, name: &HostName, address: std::net::IpAddr) {
+        self.power(name, Power::Down);
+        if let Some(host) = self.hosts.get_mut(name) {
+            host.address = address;
+        }
+        self.power(name, Power::Up);
+    }
 
-/// Changes the power state of a host. Enabled units start when the host boots.
+    /// Changes the power state of a host. Enabled units start when the host boots.
     pub fn power(&mut self, name: &HostName, power: Power) {
         let Some(host) = self.hosts.get_mut(name) else { return };
         let before = std::mem::replace(&mut host.power, power);
@@ -106,7 +108,7 @@ self.power(name, Power::Up);
                     unit.pid = 0;
                 }
                 super::ops::lock::forget(host);
-host.redirects.clear();
+                host.redirects.clear();
                 self.etcd.processes.retain(|p| &p.host != name);
                 kube::powered_off(self, name);
             }

@@ -36,7 +36,11 @@ impl Default for Extend {
 /// Chooses the blockers. The restarts need a healthy control plane, unless an expired CA or an earlier restart has stopped it.
 fn blocks(cluster: &Cluster, observed: &Observed) -> impl Fn(&Finding) -> bool + use<> {
     let is_rescue = observed.transitions().pending.contains_key(&Work::Extension)
-        || observed.all_findings().any(|one| one.code == Code::CertExpired);
+        || observed.all_findings().any(|one| {
+            one.code == Code::CertExpired
+                && one.severity == Severity::Block
+                && one.host.as_ref().is_none_or(|host| !cluster.is_worker(host))
+        });
     let workers = cluster.workers.clone();
     move |finding| match finding.code {
         Code::HostAddressChanged => true,

@@ -240,7 +240,10 @@ impl Repair {
             }
             Stage::Restore => return delegate(self.restore(checked).into(), checked, workplace).await,
             Stage::FollowAddresses => return delegate(super::FollowAddresses.into(), checked, workplace).await,
-            Stage::ExtendCas => return delegate(super::Extend::default().into(), checked, workplace).await,
+            Stage::ExtendCas => {
+                let extension = super::Extend { only_system: true, ..super::Extend::default() };
+                return delegate(extension.into(), checked, workplace).await;
+            }
             Stage::Defrag => return delegate(Defrag::default().into(), checked, workplace).await,
             Stage::Reinstall => return delegate(Masters.into(), checked, workplace).await,
         };

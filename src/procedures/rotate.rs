@@ -32,7 +32,7 @@ pub enum RoundChoice {
     Switch,
     /// Stop trusting the old keys
     Drop,
-    /// Return to the state before the last round
+    /// Roll back the most recent round
     Back,
 }
 
@@ -136,6 +136,22 @@ impl Rotate {
         }
     }
 
+    /// Without a pause, the operator has no chance to restart what banister leaves alone.
+    fn check_pauses(&self, transition: Transition) -> Result<Transition, ActionError> {
+        if self.round.is_some() || transition.unrestarted.is_empty() {
+            return Ok(transition);
+        }
+        Err(ActionError::Blocked(vec![Finding::block(
+            None,
+            tr!(
+                "banister does not restart these clients of the API: {names}",
+                names = crate::lang::listed(&transition.unrestarted)
+            ),
+            trs!("They could lose their access when the old keys are dropped."),
+            trs!("Run one round at a time with --round, and restart them after each round."),
+        )]))
+    }
+
     fn ways(record: &Record) -> Vec<Way> {
         let way = |title, note: &str, rotate: Self| Way { title, note: note.into(), next: Next::plan(rotate) };
         let back = way(trs!("Go back one round"), "", Self::one(RoundChoice::Back));
@@ -184,7 +200,7 @@ impl Procedure for Rotate {
             let Some(cx) = context(checked, workplace, |finding| blocks(finding, &record)) else {
                 return Examination::default();
             };
-            let transition = self.plan(&cx, &record).await;
+            let transition = self.plan(&cx, &record).await.and_then(|transition| self.check_pauses(transition));
             let round = transition.as_ref().ok().and_then(planned).filter(|round| Some(*round) < self.last_round());
             let then = round.map(|round| Self { done: [&self.done[..], &[round]].concat(), ..self.clone() }.into());
             Examination { then, ..examined(checked, transition, |transition| transition) }
@@ -197,7 +213,7 @@ impl Procedure for Rotate {
         let verdict =
             match (now.observed.findings.iter().find(|finding| blocks(finding, &record)), record.open_rotation()) {
                 (Some(finding), _) => Verdict::Blocked(Box::new(finding.clone())),
-                (None, Some(_)) => Verdict::Recommended { note: tr!("one is in progress"), next },
+                (None, Some(_)) => Verdict::Recommended { note: tr!("a rotation is in progress"), next },
                 (None, None) => Verdict::Possible { note: tr!("new keys, for example after a leak"), next },
             };
         Offer { title: self.profile().title, verdict }

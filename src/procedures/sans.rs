@@ -41,7 +41,7 @@ impl Decision for Planned {
         if cx.cluster.installed() == Installed::Kubeadm {
             steps.phase(Phase::CERTIFICATE).on_cluster(Settings(self.change.clone()));
         }
-        steps.phase(transition::VERIFY).on_cluster(served::Verify);
+        steps.phase(transition::VERIFY).on_cluster(served::Verify(self.change.clone()));
     }
 }
 

@@ -54,6 +54,7 @@ mod short_forms;
 mod start;
 mod step_order;
 mod stories;
+mod transitions;
 mod two_person_approval;
 mod undo;
 mod virtual_ip;

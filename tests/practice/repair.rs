@@ -4,7 +4,7 @@ use banister::{
     engine::event::Outcome,
     inspect::{Code, Finding, Severity},
     practice::Fault,
-    procedures::{BackUp, Goal, Repair, Task, Undo},
+    procedures::{BackUp, Repair, Task, Undo},
     remote::op::Owner,
 };
 
@@ -22,18 +22,8 @@ async fn first_finding(outage: &mut Outage) -> Finding {
     Box::pin(outage.session().check()).await.observed.findings[0].clone()
 }
 
-/// Runs all rounds, and returns the last one with the operations of all.
 async fn repair(outage: &mut Outage) -> Told {
-    let mut goal: Goal = Repair::default().into();
-    let mut operations = Vec::new();
-    loop {
-        let mut told = Box::pin(outage.run(Task::whole(goal))).await;
-        operations.append(&mut told.operations);
-        match told.then.clone().filter(|_| told.outcome == Some(Outcome::Done)) {
-            Some(next) => goal = next,
-            None => return Told { operations, ..told },
-        }
-    }
+    outage.run_all(Repair::default()).await
 }
 
 fn delete(outage: &Outage, host: &str, path: &str) {

@@ -20,6 +20,17 @@ fn command_line() -> Command {
     cli
 }
 
+/// The commands that a user can run, each with all words of its name.
+fn commands(parent: &Command) -> Vec<(String, &Command)> {
+    let mut all = Vec::new();
+    for command in parent.get_subcommands().filter(|command| !command.is_hide_set() && command.get_name() != "help") {
+        let name = command.get_name();
+        all.extend((!command.has_subcommands()).then(|| (name.to_owned(), command)));
+        all.extend(commands(command).into_iter().map(|(rest, inner)| (format!("{name} {rest}"), inner)));
+    }
+    all
+}
+
 fn flags(command: &Command) -> impl Iterator<Item = &Arg> {
     command.get_arguments().filter(|arg| !arg.is_hide_set() && arg.get_long().is_some_and(|long| long != "help"))
 }
@@ -56,10 +67,11 @@ fn the_page_of_commands_and_flags_is_current() {
     for flag in flags(&cli) {
         users.insert(describe(flag), vec![if flag.is_global_set() { "all" } else { "no subcommand" }]);
     }
-    for command in cli.get_subcommands().filter(|command| !command.is_hide_set()) {
-        writeln!(page, "- `banister {}`: {}.", command.get_name(), command.get_about().unwrap()).unwrap();
+    let commands = commands(&cli);
+    for (name, command) in &commands {
+        writeln!(page, "- `banister {name}`: {}.", command.get_about().unwrap()).unwrap();
         for flag in flags(command).filter(|flag| !flag.is_global_set()) {
-            users.entry(describe(flag)).or_default().push(command.get_name());
+            users.entry(describe(flag)).or_default().push(name);
         }
     }
     page.push_str("\n## Flags\n\n| Flag | Description | Commands |\n|---|---|---|\n");
@@ -76,6 +88,7 @@ fn commands_in_the_manual_use_flags_that_exist() {
     for page in pages() {
         for line in captures(r"(?m)(?:^ *|`|\$ )banister ([a-z]+ [^`|#\n]*)", &read(&page)) {
             let Some(command) = cli.find_subcommand(line.split(' ').next().unwrap()) else { continue };
+            let command = line.split(' ').nth(1).and_then(|word| command.find_subcommand(word)).unwrap_or(command);
             for name in captures(r" --([a-z-]+)", &line) {
                 if !command.get_arguments().any(|arg| arg.get_long() == Some(name.as_str())) {
                     unknown.push(format!("{}: --{name} in {line}", page.display()));

@@ -140,4 +140,4 @@
 "Trust the new keys in addition to the old ones": "在旧密钥之外，同时信任新密钥"
 "Sign all certificates and tokens with the new keys": "用新密钥签发所有证书和 token"
 "Stop trusting the old keys": "不再信任旧密钥"
-"Return to the state before the last round": "回滚到最近一轮之前的状态"
+"Roll back the most recent round": "回滚到最近一轮之前的状态"

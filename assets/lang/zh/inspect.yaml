@@ -1017,5 +1017,5 @@
 "The cluster trusts both the old and the new keys. Do not add masters, upgrade or run an installer until the rotation has ended.": "集群同时信任新旧密钥。轮换结束前，不要添加 master、升级集群或运行安装工具。"
 "update etcd, certificates and settings for the new addresses": "按新地址更新 etcd、证书和配置"
 "extend the CAs": "延长 CA 有效期"
-"more than {most} files match; move those that the cluster does not use away": "匹配的文件超过 {most} 个；移走集群不使用的文件"
+"more than {most} files match; move unused files to a different directory": "匹配的文件超过 {most} 个；移走集群不使用的文件"
 "the search for certificates": "搜索证书"

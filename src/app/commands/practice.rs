@@ -23,7 +23,7 @@ use crate::{
     engine::{Ending, Outcome, Risk},
     inspect::restore::Request,
     practice::{self, Fault, Options, Practice, Scenario, ScenarioError},
-    procedures::{Extend, Repair, Rotate, Sans,Defrag, Goal, Masters, Renew, Restore, Task, Undo},
+    procedures::{Defrag, Extend, Goal, Masters, Renew, Repair, Restore, Rotate, Sans, Task, Undo},
     remote::NoOperator,
     training::drill::Drill,
     ui::{Level, Theme},
@@ -82,10 +82,12 @@ fn goal_of(scenario: &str) -> Goal {
     match Scenario::find(scenario) {
         _ if scenario == "no-backup" => crate::procedures::BackUp::default().into(),
         _ if scenario == "new-name" => Sans::of(vec![crate::pki::San::of_host("k8s.example.com")], false).into(),
-_ if scenario == "leaked-key" => Rotate::default().into(),
-Ok(Scenario { cas_last: Some(_), .. }) => Extend::default().into(),
-Ok(Scenario { hosts, .. }) if hosts.values().any(|host| host.former_address.is_some()) => Repair::default().into(),
-Ok(Scenario { certificates_last: Some(_), .. }) => Renew::ALL.into(),
+        _ if scenario == "leaked-key" => Rotate::default().into(),
+        Ok(Scenario { cas_last: Some(_), .. }) => Extend::default().into(),
+        Ok(Scenario { hosts, .. }) if hosts.values().any(|host| host.former_address.is_some()) => {
+            Repair::default().into()
+        }
+        Ok(Scenario { certificates_last: Some(_), .. }) => Renew::ALL.into(),
         Ok(Scenario { faults, .. }) if faults.contains(&Fault::DatabaseFull) => {
             Defrag { all: false, watch_seconds: 3 }.into()
         }

@@ -40,8 +40,11 @@ fn report_unfinished(view: &View<'_>, record: &Record, work: Work) {
             (what, Remedy::RotateCas, format!("ca rotate {target} --round {round}"))
         }
     };
-    view.on(None).fixed_by(remedy).block(
+    // A rotation cannot continue until a dead master has been removed.
+    let only_removes = !view.cluster.masters.remove.is_empty() && view.cluster.new_hosts().next().is_none();
+    view.on(None).fixed_by(remedy).add(
         Code::TransitionUnfinished,
+        if only_removes && work != Work::Move { Severity::Warn } else { Severity::Block },
         what,
         trs!("Some components and pods may still use the old files, and open connections can hide that."),
         tr!("Unless it is still running, continue it with `banister {command}`.", command),

@@ -130,7 +130,7 @@ impl Search<'_> {
         paths.extend(self.search(&remote).await?);
         if paths.len() > MOST_FILES {
             let why =
-                tr!("more than {most} files match; move those that the cluster does not use away", most = MOST_FILES);
+                tr!("more than {most} files match; move unused files to a different directory", most = MOST_FILES);
             return Err(RemoteError::Unexpected {
                 host: self.node.name.clone(),
                 what: tr!("the search for certificates"),

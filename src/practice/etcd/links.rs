@@ -97,7 +97,8 @@ fn failure(world: &World, from: &Process, to: &Process) -> Option<Failure> {
     let server = world.hosts.get(&to.host)?;
     let no_way = |why: &str| Some(Failure::NoWay(format!("dial tcp {address}:{port}: connect: {why}")));
     let redirect = client.redirects.iter().find(|rule| rule.old == address && rule.port == port);
-if (server.address != redirect.map_or(address, |rule| rule.new) && !address.is_loopback()) || !server.lets_in(port) {
+    if (server.address != redirect.map_or(address, |rule| rule.new) && !address.is_loopback()) || !server.lets_in(port)
+    {
         return no_way("no route to host");
     }
     if !world.etcd.listener(&to.host, port).is_some_and(|(p, peer)| peer && p.member == to.member) {

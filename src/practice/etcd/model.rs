@@ -283,7 +283,8 @@ fn catch_up(world: &mut World, id: u64) {
             continue;
         }
         let is_starting = !process.joined;
-if is_starting { process.joined = true;
+        if is_starting {
+            process.joined = true;
             process.fetching = process.fetching.map(|_| now);
         }
         if process.progress(cluster, now) >= 1.0 {

@@ -204,11 +204,12 @@ impl pb::PbClusterService for At {
     }
 
     async fn member_update(&self, request: Request<pb::PbMemberUpdateRequest>) -> Answer<pb::PbMemberUpdateResponse> {
-let request = request.into_inner();
-self.change("etcd member update", |cluster, _, header| {
-rules::update(cluster, request.id, &request.peer_ur_ls)?;
-Ok(pb::PbMemberUpdateResponse { header: Some(header), members: list(cluster) })
-}).await
+        let request = request.into_inner();
+        self.change("etcd member update", |cluster, _, header| {
+            rules::update(cluster, request.id, &request.peer_ur_ls)?;
+            Ok(pb::PbMemberUpdateResponse { header: Some(header), members: list(cluster) })
+        })
+        .await
     }
 
     async fn member_list(&self, _: Request<pb::PbMemberListRequest>) -> Answer<pb::PbMemberListResponse> {

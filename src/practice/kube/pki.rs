@@ -25,11 +25,10 @@ const NAMES: [&str; 4] =
 const EMAIL: [u64; 7] = [1, 2, 840, 113_549, 1, 9, 1];
 
 /// Creates the files for masters with these addresses, by name. Certificates have the fields of the written runbook.
-/// `lasts` is another lifetime for all certificates but the CAs.
 pub fn make(
     masters: &[IpAddr],
     has_endpoint: bool,
-    lasts: Option<i64>,
+    scenario: &crate::practice::Scenario,
 ) -> Result<BTreeMap<String, Bytes>, rcgen::Error> {
     let subject = [
         (DnType::CountryName, "CN"),
@@ -40,6 +39,7 @@ pub fn make(
         (DnType::OrganizationName, "example"),
         (DnType::OrganizationalUnitName, "dev"),
     ];
+    let lasts = scenario.certificates_last;
     let mut apiserver = params(&subject, ISSUED, lasts.unwrap_or(APISERVER_LASTS));
     let lasts = lasts.unwrap_or(LASTS);
     for name in NAMES.into_iter().chain(has_endpoint.then_some("api.example.com")) {
@@ -51,7 +51,7 @@ pub fn make(
     apiserver.subject_alt_names.extend(own.chain(masters.iter().copied()).map(SanType::IpAddress));
     let admin = params(&[(DnType::OrganizationName, "system:masters"), (DnType::CommonName, "admin")], ISSUED, lasts);
     let proxy = params(&[(DnType::CommonName, "front-proxy-client")], ISSUED, lasts);
-    let authority = |cn| authority(params(&[(DnType::CommonName, cn)], ISSUED, CA_LASTS));
+    let authority = |cn| authority(params(&[(DnType::CommonName, cn)], ISSUED, scenario.cas_last.unwrap_or(CA_LASTS)));
     let ca = &authority("kubernetes-ca")?;
     let front = &authority("kubernetes-front-proxy-ca")?;
     let usages = [ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];

@@ -7,9 +7,10 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use super::kubeadm;
-use super::{token_controller::TokenController,
+use super::{
     apiserver::{Apiserver, READS_AGAIN, read_optional},
     docker, proxy,
+    token_controller::TokenController,
 };
 use crate::{
     cluster::HostName,
@@ -87,7 +88,7 @@ pub struct Process {
     listens: Option<Duration>,
     /// Configuration, if it is a running apiserver.
     pub api: Option<Apiserver>,
-pub(super) token_controller: Option<TokenController>,
+    pub(super) token_controller: Option<TokenController>,
     /// Number of failures, for the back-off.
     pub failures: u32,
     /// Dropped when the process ends, which closes its connections.
@@ -119,7 +120,9 @@ impl Process {
             pid: 0,
             start: 0,
             listens: None,
-            api: None, token_controller: None, failures: 0,
+            api: None,
+            token_controller: None,
+            failures: 0,
             alive: None,
         }
     }
@@ -306,7 +309,7 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     process.listens = Some(now + wait);
     process.start = host.ticks();
     process.api = api;
-process.token_controller = TokenController::read(&host.files, &process.args);
+    process.token_controller = TokenController::read(&host.files, &process.args);
     process.alive = Some(watch::channel(()).0);
     let version = world.kube.kubelets.get(&host.name).map_or("unknown", |kubelet| &kubelet.version);
     log(host, process.program(), 'I', &format!("server.go:189] Version: {version}"));

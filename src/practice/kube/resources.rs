@@ -54,9 +54,9 @@ impl Request<'_> {
             ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-system", "leases", name] => self.lease(name),
             ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-node-lease", "leases"] => Ok(self.node_leases()),
             ["api", "v1", kind @ ("secrets" | "configmaps")] | ["apis", "apps", "v1", kind @ "daemonsets"] => {
-super::token_controller::fill_secrets(self.world, self.etcd, self.now);
-self.list(kind, &format!("/{kind}"))
-}
+                super::token_controller::fill_secrets(self.world, self.etcd, self.now);
+                self.list(kind, &format!("/{kind}"))
+            }
             ["apis", "certificates.k8s.io", "v1", kind @ "certificatesigningrequests"] => {
                 self.list(kind, &format!("/{}", parts.join("/")))
             }
@@ -243,13 +243,13 @@ self.list(kind, &format!("/{kind}"))
     }
 
     /// Lists the objects of each list whose path ends with `path`.
-fn list(&mut self, kind: &str, path: &str) -> Result<Reply, Reply> {
+    fn list(&mut self, kind: &str, path: &str) -> Result<Reply, Reply> {
         let limit = parameter(self.asked.query, "limit").and_then(|l| l.parse().ok()).unwrap_or(usize::MAX);
         let field = parameter(self.asked.query, "fieldSelector").unwrap_or_default();
         let of_type = field.strip_prefix("type=");
         let named = field.strip_prefix("metadata.name=");
-let is_listed = |(list, name): (&str, &str)| list.ends_with(path) && named.is_none_or(|named| named == name);
-let paths = self.store().objects.keys().filter(|p| p.rsplit_once('/').is_some_and(is_listed));
+        let is_listed = |(list, name): (&str, &str)| list.ends_with(path) && named.is_none_or(|named| named == name);
+        let paths = self.store().objects.keys().filter(|p| p.rsplit_once('/').is_some_and(is_listed));
         let mut items = Vec::new();
         for path in paths.cloned().collect::<Vec<_>>() {
             let value = self.read(kind, &path)?.filter(|v| of_type.is_none_or(|t| v["type"] == t));

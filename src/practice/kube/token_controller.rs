@@ -25,7 +25,8 @@ pub(super) fn fill_secrets(world: &mut World, etcd: u64, now: i64) {
     let mut serving = world.kube.processes.iter().filter(|process| process.serves(world.clock.now()));
     let leader = serving.find_map(|process| process.token_controller.as_ref());
     let Some((leader, store)) = leader.zip(world.kube.stores.get_mut(&etcd)) else { return };
-    let secrets = store.objects.iter().filter(|(_, object)| object.value["type"] == "kubernetes.io/service-account-token");
+    let secrets =
+        store.objects.iter().filter(|(_, object)| object.value["type"] == "kubernetes.io/service-account-token");
     for (path, object) in secrets.map(|(path, object)| (path.clone(), object.clone())).collect::<Vec<_>>() {
         let mut secret = object.value.clone();
         if let Some(ca) = secret.pointer_mut("/data/ca.crt") {
@@ -33,9 +34,14 @@ pub(super) fn fill_secrets(world: &mut World, etcd: u64, now: i64) {
         }
         if secret["data"]["token"].is_null() {
             let metadata = &object.value["metadata"];
-            let [namespace, account, name] = [&metadata["namespace"], &metadata["annotations"]["kubernetes.io/service-account.name"], &metadata["name"]]
-                .map(|text| text.as_str().unwrap_or("default"));
-            secret["data"]["token"] = tokens::stored(&leader.key, namespace, account, name).map(|token| STANDARD.encode(token)).into();
+            let [namespace, account, name] = [
+                &metadata["namespace"],
+                &metadata["annotations"]["kubernetes.io/service-account.name"],
+                &metadata["name"],
+            ]
+            .map(|text| text.as_str().unwrap_or("default"));
+            secret["data"]["token"] =
+                tokens::stored(&leader.key, namespace, account, name).map(|token| STANDARD.encode(token)).into();
         }
         if secret != object.value {
             store.put(&path, secret, now, &object.sealed);

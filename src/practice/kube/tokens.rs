@@ -89,7 +89,9 @@ fn sign(pem: &[u8], claims: &Value) -> Option<String> {
 pub fn user(token: &str, key: &Verifier, issuer: &str, now: i64) -> Option<String> {
     let (text, signature) = token.rsplit_once('.')?;
     let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
-    key.0.iter().find(|key| UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, key).verify(text.as_bytes(), &signature).is_ok())?;
+    key.0.iter().find(|key| {
+        UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, key).verify(text.as_bytes(), &signature).is_ok()
+    })?;
     let claims: Value = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text.split_once('.')?.1).ok()?).ok()?;
     let known = claims["iss"] == LEGACY || claims["iss"] == issuer;
     let holds = claims["exp"].as_i64().is_none_or(|end| now < end);

@@ -63,7 +63,7 @@ fn check_move(cx: &Ctx, old: IpAddr, new: IpAddr) -> Option<Finding> {
         |node: &Node, address| cx.observed.host(&node.name).is_some_and(|seen| seen.facts.addresses.contains(&address));
     if !node.is_some_and(|node| has(node, new)) || old.is_ipv4() != new.is_ipv4() {
         return block(
-            tr!("the new address in place of {old} is unknown", old),
+            tr!("banister cannot tell which address replaces {old}", old),
             trs!("banister needs an address of the same IP family that a network interface of the host has."),
             trs!("Set the host's `address` in the cluster file to its current address, then run again."),
         );

@@ -81,7 +81,7 @@ fn later_version(draft: &mut Draft<'_>, ca: &ClusterCa, lifetime: i64) -> Result
         draft.blockers.push(finding);
     } else {
         draft.transition.leftovers.push(tr!(
-            "not extended beyond {day}: {what}",
+            "a CA was not extended, and still expires on {day}: {what}",
             day = day(newest.not_after),
             what = finding.what
         ));

@@ -68,7 +68,7 @@ pub(super) fn cannot_rotate(ca: &ClusterCa) -> Finding {
         obstacle(&ca.cert),
         trs!("A rotation would replace it with a self-signed CA whose key is on the masters."),
         tr!(
-            "To keep this CA, add `--only {others}`. If you have its key, copy that next to the CA certificate on a master. To replace it without its key, add `--key-lost`; the round `switch` then cannot be taken back.",
+            "To keep this CA, add `--only {others}`. If you have its key, copy that next to the CA certificate on a master. To replace it without its key, add `--key-lost`; the round `switch` then cannot be rolled back.",
             others
         ),
     )
@@ -115,6 +115,27 @@ pub(super) fn check_tokens(draft: &mut Draft<'_>, rotates_key: bool) {
                 trs!("Add `--only kubernetes,front-proxy,etcd`, and rotate the service account key after an upgrade to Kubernetes 1.20."),
             ));
         }
+    }
+}
+
+/// Blocks if a kubeconfig has a copy of a token. A network plugin writes its own again when it restarts.
+pub(super) fn check_stored_tokens(draft: &mut Draft<'_>, key: &crate::pki::token::PublicKey) {
+    let mut places = Vec::new();
+    for host in &draft.survey.0 {
+        for document in host.documents.iter().filter(|document| !document.file.path.starts_with("/etc/cni")) {
+            let mut words = document.text().split([' ', '"', '\'', '\r', '\n']);
+            if words.any(|word| word.starts_with("eyJ") && key.has_signed(word.as_bytes())) {
+                places.push(format!("{}:{}", host.node.name, document.file.path.display()));
+            }
+        }
+    }
+    if !places.is_empty() {
+        draft.blockers.push(Finding::block(
+None,
+tr!("these files contain a service account token: {names}", names = some_of(&places)),
+trs!("The token stops working when its key is replaced, and banister does not issue tokens for files."),
+trs!("Give these kubeconfigs a client certificate instead, or start the rotation with `--only kubernetes,front-proxy,etcd`."),
+));
     }
 }
 

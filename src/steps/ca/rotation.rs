@@ -46,6 +46,9 @@ pub async fn begin(cx: &Ctx, options: &Options) -> Result<Transition> {
     draft.stop_if_blocked()?;
 
     let token_key = includes(&Purpose::ServiceAccount).then(|| token_key(&draft)).transpose()?;
+    if let Some(key) = &token_key {
+        limits::check_stored_tokens(&mut draft, &(&**key).into());
+    }
     if cas.is_empty() && token_key.is_none() {
         return fail(tr!("this cluster has no CA for {purposes}", purposes = Purpose::flag(&options.only)));
     }
@@ -92,6 +95,10 @@ pub async fn proceed(cx: &Ctx, mut rotation: Rotation, to: Round, options: &Opti
         ca.certs = Replaced { old: draft.newest(&ca.certs.old), new: draft.newest(&ca.certs.new) };
     }
     if to > rotation.round {
+        keys::check_leaves(&mut draft, &rotation.cas.iter().map(|ca| &ca.certs.old).collect::<Vec<_>>());
+        if let Some(keys) = &rotation.token_keys {
+            limits::check_stored_tokens(&mut draft, &keys.old);
+        }
         converge(&mut draft, &rotation, vault.clone()).await?;
         if let Some(first) = draft.transition.files.first() {
             let place = format!("{}:{}", first.host, first.path().display());
@@ -124,7 +131,7 @@ pub(super) fn token_key(draft: &Draft<'_>) -> Result<std::sync::Arc<crate::pki::
     }
     Err(ActionError::Blocked(vec![Finding::block(
         None,
-        trs!("the masters do not sign tokens with one key that banister can read"),
+        trs!("the masters' service account keys differ or cannot be read"),
         trs!("A rotation replaces exactly one service account key."),
         trs!("Give all masters the same key, or add `--only kubernetes,front-proxy,etcd`."),
     )]))
@@ -158,8 +165,10 @@ async fn converge(draft: &mut Draft<'_>, rotation: &Rotation, mut vault: Vault) 
 fn key_is_gone() -> ActionError {
     ActionError::Blocked(vec![Finding::block(
         None,
-        trs!("no master has a key that has to sign in this round"),
-        trs!("The masters keep the old keys only until the round `drop`, and never had one that was lost."),
+        trs!("a signing key for this round is missing on all masters"),
+        trs!(
+            "The masters keep the old keys only until the round `drop`. A key that was lost before the rotation was never stored."
+        ),
         tr!(
             "Restore {path} from the rollback copies of an earlier round, or continue the rotation in the other direction.",
             path = Vault::PATH

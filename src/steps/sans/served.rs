@@ -18,7 +18,7 @@ pub const RESTART: About = About::new("san.restart", Risk::Disruptive, EtcdNeed:
 /// The minor version of Kubernetes since which an apiserver reloads its serving certificate.
 const RELOADS_SINCE: u32 = 17;
 
-pub struct Verify;
+pub struct Verify(pub super::SanChange);
 pub struct Restart;
 
 /// Whether the apiserver of a master notices a new certificate by itself.
@@ -80,10 +80,13 @@ impl StepOn<Cluster> for Verify {
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, missing: &Self::State) -> Probe {
-        missing.clone().map_or_else(
-            || Probe::Done(tr!("each apiserver serves a certificate with the requested names")),
-            Probe::Todo,
-        )
+        match missing {
+            Some(why) => Probe::Todo(why.clone()),
+            None if self.0.add.is_empty() => {
+                Probe::Done(tr!("each apiserver serves a certificate without {names}", names = join(&self.0.remove)))
+            }
+            None => Probe::Done(tr!("each apiserver serves a certificate with {names}", names = join(&self.0.add))),
+        }
     }
 
     async fn preview(&self, cx: &Ctx, cluster: &Cluster, _: Self::State, plan: &mut Plan) -> Result<()> {

@@ -187,8 +187,13 @@ impl<'c> Draft<'c> {
         if cx.observed.nodes.is_ok()
             && let Ok((_, api)) = cx.kube().await
         {
+            let workloads = Workload::all(&api).await?;
+            transition.unrestarted = workloads
+                .iter()
+                .filter(|one| one.is_left_behind(&pending.pods))
+                .map(|one| one.object.to_string())
+                .collect();
             if !is_resumed {
-                let workloads = Workload::all(&api).await?;
                 pending.pods.unready =
                     workloads.iter().filter(|one| !one.is_ready).map(|one| one.object.to_string()).collect();
             }

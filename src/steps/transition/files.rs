@@ -232,7 +232,7 @@ impl StepOn<Cluster> for WriteFiles {
         if let Some(until) = self.transition.undo_until {
             self.add_undo(cx, &changes, until, plan);
         } else if self.transition.vault.is_some() {
-            plan.view.undo.short = "banister ca rotate --round back".into();
+            plan.view.undo.short = tr!("run the same command with `--round back`");
         } else {
             plan.view.undo.short = tr!("restore the old addresses, and run the repair again");
         }

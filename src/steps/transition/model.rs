@@ -32,6 +32,8 @@ pub struct Transition {
     pub warnings: Vec<String>,
     /// What the operator has to change, because banister does not.
     pub leftovers: Vec<String>,
+    /// The clients of the API that banister does not restart.
+    pub unrestarted: Vec<String>,
     pub(super) reached: Before,
     pub(super) unavailable_services: Vec<String>,
 }

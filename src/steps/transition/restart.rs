@@ -168,14 +168,15 @@ async fn restart_servers(cx: &Ctx, hosts: &[Stale], plan: &mut Plan) {
     if due.is_empty() {
         return;
     }
-    let members = cx.etcd.glance().await.ok().filter(|seen| seen.leader().is_some());
+    // A member that worked during the preflight check still takes its turn if there is an election right now.
+    let now = cx.etcd.glance().await;
+    let views: Vec<_> = now.iter().chain(&cx.observed.etcd).filter(|seen| seen.leader().is_some()).collect();
     let mut idle = Vec::new();
     let mut serving = Vec::new();
     for (host, servers) in &due {
         let mut restart = recycle(cx, &host.node, servers, Outdated::Only(host.processes.clone()));
-        let has_quorum = members
-            .as_ref()
-            .is_some_and(|seen| !restart.has_etcd() || seen.on(&host.node.name).is_some_and(Member::in_quorum));
+        let has_quorum =
+            views.iter().any(|seen| !restart.has_etcd() || seen.on(&host.node.name).is_some_and(Member::in_quorum));
         if has_quorum {
             serving.push(restart);
         } else {

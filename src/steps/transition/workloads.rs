@@ -15,7 +15,7 @@ pub(super) struct Workload {
     pub replicas: u64,
     /// Whether all of its pods have the current template, and are Ready.
     pub is_ready: bool,
-    /// Whether its controller replaces all pods when the template changes.
+    /// Whether a new template replaces all of its pods, and does not stop an application completely.
     pub rolls: bool,
     pub stamp: i64,
     /// In milliseconds since the epoch.
@@ -58,11 +58,13 @@ impl Workload {
             None | Some("" | "default") => Account::Default,
             Some(_) => Account::Own,
         };
+        let is_system = SYSTEM.contains(&object.namespace.as_str());
         let created = value["metadata"]["creationTimestamp"].as_str().and_then(|time| time.parse().ok());
         (rollout.all > 0).then(|| Self {
             replicas: rollout.all,
             is_ready: rollout.done >= rollout.all,
             rolls: strategy["type"] != "OnDelete"
+                && (spec["strategy"]["type"] != "Recreate" || is_system)
                 && spec["paused"] != true
                 && strategy["rollingUpdate"]["partition"].as_u64().unwrap_or(0) == 0,
             stamp: spec["template"]["metadata"]["annotations"][STAMP]
@@ -71,7 +73,7 @@ impl Workload {
                 .unwrap_or(0),
             created: created.map_or(0, jiff::Timestamp::as_millisecond),
             account,
-            system_spec: SYSTEM.contains(&object.namespace.as_str()).then_some(text),
+            system_spec: is_system.then_some(text),
             object,
         })
     }
@@ -80,6 +82,11 @@ impl Workload {
     pub fn is_affected(&self, pods: &Pods) -> bool {
         let uses = |name: &String| self.system_spec.as_ref().is_some_and(|spec| spec.contains(&format!("\"{name}\"")));
         (pods.api_clients && self.account != Account::NotMounted) || pods.using.iter().any(uses)
+    }
+
+    /// Whether it probably uses the API, and the operator has to restart it.
+    pub fn is_left_behind(&self, pods: &Pods) -> bool {
+        self.account == Account::Own && self.is_affected(pods) && !self.restarts(pods)
     }
 
     pub fn restarts(&self, pods: &Pods) -> bool {

@@ -45,20 +45,21 @@ pub async fn all(twin: &mut Twin) {
     received(twin).await;
     backed_up(twin).await;
     removed(twin).await;
-written_together(twin).await;
+    written_together(twin).await;
 }
 
 async fn written_together(twin: &mut Twin) {
-let file = |name: &str, mode| banister::remote::op::FileWrite {
-path: at(name),
-content: Content::Secret(SecretBytes::new(format!("new {name}\n").into())),
-mode,
-owner: Owner::both("etcd"),
-backup: at(&format!("{name}.old")),
-};
-twin.op("one of a pair", HOST, write(at("pair.crt"), "old", 0o644, "root", None)).await;
-twin.op("a pair", HOST, Put::WriteFiles { files: vec![file("pair.crt", 0o644), file("pair.key", 0o600)] }).await;
-twin.op_but("the pair and its copies", HOST, stat(&["pair.crt", "pair.key", "pair.crt.old", "pair.key.old"]), STAT).await;
+    let file = |name: &str, mode| banister::remote::op::FileWrite {
+        path: at(name),
+        content: Content::Secret(SecretBytes::new(format!("new {name}\n").into())),
+        mode,
+        owner: Owner::both("etcd"),
+        backup: at(&format!("{name}.old")),
+    };
+    twin.op("one of a pair", HOST, write(at("pair.crt"), "old", 0o644, "root", None)).await;
+    twin.op("a pair", HOST, Put::WriteFiles { files: vec![file("pair.crt", 0o644), file("pair.key", 0o600)] }).await;
+    twin.op_but("the pair and its copies", HOST, stat(&["pair.crt", "pair.key", "pair.crt.old", "pair.key.old"]), STAT)
+        .await;
 }
 
 async fn written(twin: &mut Twin) {

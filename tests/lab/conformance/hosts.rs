@@ -23,21 +23,21 @@ pub async fn all(twin: &mut Twin) {
     facts(twin).await;
     names_and_users(twin).await;
     walls(twin).await;
-redirects(twin).await;
+    redirects(twin).await;
     lock(twin).await;
 }
 
 async fn redirects(twin: &mut Twin) {
-let [old, new] = [1, 2].map(|index| twin.lab.cluster.masters.keep[index].address);
-let port = 12380;
-let listed = |side: super::twin::Side| async move {
-format!("{:?}", side.reader().on(&HostName::new("master01")).redirects(port).await.expect("its rules"))
-};
-twin.tried(Look::Redirects);
-for is_on in [true, true, false, false] {
-twin.op("a NAT rule", "master01", Do::Redirect { old, new, port, is_on }).await;
-twin.both("master01: its NAT rules", listed).await;
-}
+    let [old, new] = [1, 2].map(|index| twin.lab.cluster.masters.keep[index].address);
+    let port = 12380;
+    let listed = |side: super::twin::Side| async move {
+        format!("{:?}", side.reader().on(&HostName::new("master01")).redirects(port).await.expect("its rules"))
+    };
+    twin.tried(Look::Redirects);
+    for is_on in [true, true, false, false] {
+        twin.op("a NAT rule", "master01", Do::Redirect { old, new, port, is_on }).await;
+        twin.both("master01: its NAT rules", listed).await;
+    }
 }
 
 async fn facts(twin: &mut Twin) {

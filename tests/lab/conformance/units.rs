@@ -75,9 +75,9 @@ async fn lives(twin: &mut Twin) {
         twin.op_but(&format!("after {}", verb.word()), HOST, state(UNIT), STATE).await;
     }
     let program = banister::remote::Program::Scheduler;
-let ended = Do::RestartProcess { program, unit: Some(UNIT.into()), pid: 4_194_305, start: 1, grace: 1 };
-twin.op("a process that has ended", HOST, ended).await;
-let link = "/etc/systemd/system/multi-user.target.wants/conformance.service";
+    let ended = Do::RestartProcess { program, unit: Some(UNIT.into()), pid: 4_194_305, start: 1, grace: 1 };
+    twin.op("a process that has ended", HOST, ended).await;
+    let link = "/etc/systemd/system/multi-user.target.wants/conformance.service";
     twin.op("enabled again", HOST, ask(Enable, UNIT)).await;
     twin.op("its link goes by hand", HOST, Do::RemoveFiles { paths: vec![link.into()] }).await;
     twin.op_but("systemd did not hear of it", HOST, state(UNIT), STATE).await;

@@ -282,6 +282,20 @@ impl Outage {
         }
     }
 
+    /// Runs all rounds, and returns the last one with the operations of all.
+    pub async fn run_all(&mut self, goal: impl Into<Goal>) -> Told {
+        let mut goal = goal.into();
+        let mut operations = Vec::new();
+        loop {
+            let mut told = Box::pin(self.run(Task::whole(goal))).await;
+            operations.append(&mut told.operations);
+            match told.then.clone().filter(|_| told.outcome == Some(Outcome::Done)) {
+                Some(next) => goal = next,
+                None => return Told { operations, ..told },
+            }
+        }
+    }
+
     /// The cluster must work afterwards.
     pub async fn finish(&mut self, goal: impl Into<Goal>) -> Told {
         let told = self.run(Task::whole(goal)).await;

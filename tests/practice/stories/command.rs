@@ -33,14 +33,14 @@ use banister::{
     procedures::Restore,
     procedures::Task,
     procedures::Undo,
-    procedures::{Defrag, Masters},
+    procedures::{Defrag, Extend, Masters, Repair, Rotate, Sans},
     remote::script::lock::Lock,
     steps::clients::balancer,
 };
 use tokio::sync::{Notify, mpsc};
 
 use super::{
-    events::{Command, End, Verb},
+    events::{Command, End, Transition, Verb},
     judge::{self, Broken, Vitals, Wrong},
 };
 use crate::practice::others;
@@ -174,6 +174,10 @@ impl Attendant {
             Verb::Defrag => Defrag::default().into(),
             Verb::Restore { overwrite, .. } => Restore(Request { snapshot, overwrite, ..Request::default() }).into(),
             Verb::Undo => Undo.into(),
+            Verb::Transition(Transition::AddSan) => Sans::of(vec!["k8s.example.com".parse().unwrap()], false).into(),
+            Verb::Transition(Transition::Extend) => Extend { days: 40_000, ..Extend::default() }.into(),
+            Verb::Transition(Transition::Rotate(round)) => Rotate::one(round).into(),
+            Verb::Transition(Transition::Repair) => Repair::default().into(),
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
         let task = Task { goal, stop_after };

@@ -70,6 +70,16 @@ pub enum Verb {
     },
     Defrag,
     Undo,
+    Transition(Transition),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Transition {
+    AddSan,
+    Extend,
+    Rotate(banister::procedures::RoundChoice),
+    /// The first round of a repair, after [`Change::Moves`].
+    Repair,
 }
 
 /// The data that a restore asks for. If the jump host has no such backup, banister chooses.
@@ -120,6 +130,8 @@ pub enum Change {
     EditEtcd(Master),
     Dies(Master),
     Returns(Master),
+    /// The masters up to this one reboot with new addresses, which the cluster file gets, too.
+    Moves(Master),
     EtcdFills,
     /// A cron job saves one on this master.
     Snapshot(Master),
@@ -166,6 +178,7 @@ impl Verb {
             Self::Restore { .. } => "restore",
             Self::Defrag => "defrag",
             Self::Undo => "undo",
+            Self::Transition(_) => "transition",
         }
     }
 }
@@ -198,6 +211,7 @@ impl fmt::Display for Command {
             Verb::Restore { overwrite, source } => write!(f, ", source: {source:?}, overwrite: {overwrite:?}")?,
             Verb::Backup { keep: Some(keep) } => write!(f, " --keep {keep}")?,
             Verb::Renew(None) => write!(f, " --all")?,
+            Verb::Transition(which) => write!(f, " {which:?}")?,
             Verb::Backup { keep: None } | Verb::Defrag | Verb::Undo => {}
         }
         if self.style != Style::Flags {
@@ -249,6 +263,7 @@ impl fmt::Display for Change {
                 write!(f, "the encryption key is rotated to {name}, and the old one is dropped")
             }
             Self::Dies(master) => write!(f, "{master} dies"),
+            Self::Moves(last) => write!(f, "the masters up to {last} get new addresses"),
             Self::Returns(master) => write!(f, "{master} returns"),
         }
     }

@@ -5,10 +5,11 @@ use std::{collections::BTreeSet, num::NonZero};
 use banister::{
     engine::{Pace, Phase, confirm::Choice, questions::Style},
     inspect::restore::Overwrite,
+    procedures::RoundChoice,
 };
 
 use super::{
-    events::{Change, Command, Edit, End, Event, JumpHost, Master, Source, Story, Verb, Which},
+    events::{Change, Command, Edit, End, Event, JumpHost, Master, Source, Story, Transition, Verb, Which},
     shape::{Layout, Names, Shape, Urls},
 };
 
@@ -53,6 +54,9 @@ pub fn story(seed: u64) -> Story {
     let mut author = Author { dice, shape, has_second, guesses, can_undo: Vec::new() };
     if seed.is_multiple_of(4) {
         return Story { shape, events: author.life_of_backups() };
+    }
+    if seed % 8 == 6 {
+        return Story { shape, events: author.transitions() };
     }
     let mut events: Vec<_> = (0..length).map(|_| author.event()).collect();
     if seed % 4 == 1 {
@@ -197,6 +201,32 @@ impl Author {
             Kind::Returns => Change::Returns(guess.dead.pop().unwrap_or(member)),
         };
         Event::Change(which, change)
+    }
+
+    /// Each command may be interrupted, and is repeated. No master joins afterward, because the simulated kubeadm would
+    /// install the original certificates.
+    fn transitions(&mut self) -> Vec<Event> {
+        let which = Which::First;
+        let mut events: Vec<_> = (0..self.dice.below(2)).map(|_| self.event()).collect();
+        let last = self.dice.weighted(&[(2, RoundChoice::Drop), (1, RoundChoice::Back)]);
+        let mut all = [RoundChoice::Trust, RoundChoice::Switch, last].map(Transition::Rotate).to_vec();
+        for other in [Transition::AddSan, Transition::Extend, Transition::Repair] {
+            all.insert(self.dice.below(all.len() + 1), other);
+        }
+        for transition in all {
+            let master = Master(1 + self.dice.below(self.shape.masters));
+            events.extend((transition == Transition::Repair).then_some(Event::Change(which, Change::Moves(master))));
+            events.push(self.command(which, Verb::Transition(transition)));
+            match self.dice.below(10) {
+                0 => events.push(self.command(which, Verb::Undo)),
+                1 => events.push(self.command(which, Verb::Renew(None))),
+                2 | 3 => events
+                    .extend([Change::Dies(master), Change::Returns(master)].map(|change| Event::Change(which, change))),
+                _ => {}
+            }
+            events.push(Event::uninterrupted(which, Verb::Transition(transition)));
+        }
+        events
     }
 
     /// The second command continues the first one, or has nothing to do.
@@ -385,7 +415,9 @@ impl Author {
             }
             Verb::Backup { .. } | Verb::Defrag => {}
             Verb::Renew(Some(30)) if self.shape.days_left != Some(20) => {}
-            Verb::Restore { .. } | Verb::Renew(_) => self.can_undo.push(Undoable { from, added: Vec::new() }),
+            Verb::Restore { .. } | Verb::Renew(_) | Verb::Transition(_) => {
+                self.can_undo.push(Undoable { from, added: Vec::new() })
+            }
             Verb::Undo if self.can_undo.is_empty() || self.dice.percent(8) => {}
             Verb::Undo => {
                 // Sometimes it is an older one, which only the other jump host knows.
@@ -412,7 +444,7 @@ impl Author {
             Verb::Apply(_) => (7 * scale, 40 * scale),
             Verb::Backup { .. } => (2, 10),
             Verb::Restore { .. } => (5, 15 + 12 * self.shape.masters),
-            Verb::Renew(_) => (5, 12 + 12 * self.shape.masters),
+            Verb::Renew(_) | Verb::Transition(_) => (5, 12 + 12 * self.shape.masters),
             Verb::Defrag => (4, 3 + 4 * self.shape.masters),
             Verb::Undo => (3 * scale, 16 * scale),
         };

@@ -37,7 +37,7 @@ use command::Ending;
 use events::Event;
 use play::{Played, play};
 
-const VERBS: [&str; 6] = ["apply", "backup", "defrag", "renew", "restore", "undo"];
+const VERBS: [&str; 7] = ["apply", "backup", "defrag", "renew", "restore", "transition", "undo"];
 
 /// Number of stories in `cargo test`, and with all faults.
 const SAMPLE: usize = 16;

@@ -317,7 +317,7 @@ impl Site {
         let members = self.practice.with(|world| judge::members(world));
         let may_leave = |master: &Master| match verb {
             Verb::Apply(_) => self.file.masters.get(master) == Some(&Listed::Removed),
-            Verb::Backup { .. } | Verb::Defrag | Verb::Renew(_) | Verb::Restore { .. } => false,
+            Verb::Backup { .. } | Verb::Defrag | Verb::Renew(_) | Verb::Restore { .. } | Verb::Transition(_) => false,
             Verb::Undo => !self.founders.contains(&master.name()),
         };
         // The other jump host can have added the member. Then this undo only stops the control plane that its run has started.
@@ -376,6 +376,12 @@ impl Site {
             Change::Writes(count) => (0..count).for_each(|_| workload::write(world, "counter")),
             Change::KeyRotates { name } => {
                 rotate_key(world, name);
+            }
+            Change::Moves(last) => {
+                self.file.moved = last.0;
+                for master in self.shape.hosts().take(last.0) {
+                    world.change_address(&master.name(), self.file.address(master).parse().unwrap());
+                }
             }
             Change::Dies(master) => others::host_dies(world, &master.name()),
             Change::Returns(master) => others::host_returns(world, &master.name()),

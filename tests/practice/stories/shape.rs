@@ -195,12 +195,14 @@ pub struct File {
     pub masters: BTreeMap<Master, Listed>,
     /// The edits that are not about masters.
     pub settings: Vec<Edit>,
+    /// The number of masters that have a new address.
+    pub moved: usize,
 }
 
 impl File {
     pub fn new(shape: Shape, which: Which) -> Self {
         let masters = shape.hosts().take(shape.masters_of(which)).map(|master| (master, Listed::Stays)).collect();
-        Self { shape, which, masters, settings: Vec::new() }
+        Self { shape, which, masters, settings: Vec::new(), moved: 0 }
     }
 
     /// `members` are the masters that etcd has now.
@@ -237,12 +239,20 @@ impl File {
         file::parse(&self.text(), Path::new("prod.yaml"), None).map(Arc::new).map_err(|errors| errors.to_string())
     }
 
+    fn network(&self) -> &'static str {
+        if self.which == Which::First || self.shape.same_addresses { "10.10.33" } else { "10.20.44" }
+    }
+
+    pub fn address(&self, master: Master) -> String {
+        format!("{}.{}", self.network(), master.0 + if master.0 <= self.moved { 136 } else { 36 })
+    }
+
     fn text(&self) -> String {
-        let network = if self.which == Which::First || self.shape.same_addresses { "10.10.33" } else { "10.20.44" };
+        let network = self.network();
         let mut text = String::from("cluster: prod\nmasters:\n");
         for (master, listed) in &self.masters {
             let remove = if *listed == Listed::Removed { ", remove: true" } else { "" };
-            writeln!(text, "- {{ name: {master}, address: {network}.{}{remove} }}", 36 + master.0).unwrap();
+            writeln!(text, "- {{ name: {master}, address: {}{remove} }}", self.address(*master)).unwrap();
         }
         if !self.settings.contains(&Edit::UnlistWorker) {
             writeln!(text, "workers: [{{ name: node01, address: {network}.51 }}]").unwrap();

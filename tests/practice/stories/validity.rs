@@ -10,7 +10,7 @@ use banister::{
 };
 
 use super::{
-    events::{Edit, Source, Verb, Which},
+    events::{Edit, Source, Transition, Verb, Which},
     judge::{self, Health},
     shape::{File, Listed},
     workload,
@@ -39,13 +39,17 @@ impl Situation<'_> {
             Verb::Apply(_) => self.is_valid_change(&members),
             Verb::Backup { .. } => self.lists_all(&members),
             Verb::Renew(_) => file_is_exact && !self.file.has_unrenewable_certificates(),
-            Verb::Defrag => file_is_exact,
+            Verb::Defrag | Verb::Transition(Transition::AddSan | Transition::Extend) => file_is_exact,
             Verb::Undo => file_is_exact && self.follows_own_change,
             // The masters may no longer have the encryption key of a bare snapshot.
-            Verb::Restore { source: Source::Snapshot(_), .. } => false,
+            // The other transitions depend on the layout and on the current round.
+            Verb::Restore { source: Source::Snapshot(_), .. } | Verb::Transition(_) => false,
             Verb::Restore { overwrite, .. } => file_is_exact && self.has_backup && *overwrite == Overwrite::Always,
         };
-        is_valid && has_plain_settings && self.is_healthy(&members)
+        is_valid
+            && has_plain_settings
+            && !self.world.hosts.values().any(has_unfinished_transition)
+            && self.is_healthy(&members)
     }
 
     fn listed(&self, how: Listed) -> BTreeSet<HostName> {
@@ -105,4 +109,8 @@ fn has_stale_copy(host: &Host) -> bool {
     let Ok(copy) = host.files.read("/opt/kubernetes/pki/apiserver.pem".as_ref()) else { return false };
     let mut in_use = others::pairs(host).into_iter().filter(|pair| pair.cert_path.ends_with("apiserver.pem"));
     in_use.any(|pair| tls::fits(&copy, &pair.key).is_err())
+}
+
+fn has_unfinished_transition(host: &Host) -> bool {
+    host.files.text("/var/lib/banister/transitions.json").is_some_and(|record| !record.contains("\"pending\": {}"))
 }
