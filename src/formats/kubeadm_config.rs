@@ -69,6 +69,13 @@ pub fn with_cert_sans(text: &str, add: &[San], remove: &[San]) -> Option<String>
             .map(San::of_host)
             .collect()
     };
+    if add.iter().all(|san| listed(text).contains(san)) && !remove.iter().any(|san| listed(text).contains(san)) {
+        return Some(text.to_owned());
+    }
+    let text = &text
+        .split_inclusive('\n')
+        .map(|line| in_block_style(line).unwrap_or_else(|| line.to_owned()))
+        .collect::<String>();
     let is_inline = value_of(text, "certSANs").is_some_and(|value| value.starts_with('['));
     let missing: Vec<_> = add.iter().filter(|san| !listed(text).contains(san)).map(San::to_string).collect();
     let mut edited = super::kubeadm_lists::with_items(text, "certSANs", |old| {
@@ -81,6 +88,14 @@ pub fn with_cert_sans(text: &str, add: &[San], remove: &[San]) -> Option<String>
     listed(&edited).iter().all(|san| !remove.contains(san)).then_some(edited)
 }
 
+/// Expands the line that has all settings of the apiserver in braces. The values stay in JSON, which keeps strings quoted.
+fn in_block_style(line: &str) -> Option<String> {
+    let settings: serde_json::Map<_, _> =
+        yaml::parse(line.strip_prefix("apiServer:").filter(|rest| rest.contains('{'))?).ok()?;
+    let lines = settings.iter().map(|(name, value)| format!("  {name}: {value}\n"));
+    Some(["apiServer:\n".to_owned()].into_iter().chain(lines).collect())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -91,6 +106,20 @@ mod tests {
         assert_eq!(with_value("kind: K\n", "endpoint", "[::1]:1"), "kind: K\nendpoint: '[::1]:1'\n");
         assert_eq!(value_of("a:\n  server: \"x\" # y\n", "server"), Some("x"));
         assert_eq!(value_of("server: \"\"\n", "server"), None);
+    }
+
+    #[test]
+    fn sans_are_changed_in_each_style() {
+        for text in [
+            "apiServer: { certSANs: [a, b], x: 'on' }\n",
+            "apiServer:\n  certSANs: [a, b]\n  x: 'on'\n",
+            "apiServer:\n  certSANs:\n  - a\n  - b\n  x: 'on'\n",
+        ] {
+            let edited =
+                with_cert_sans(text, &[San::of_host("*.c")], &[San::of_host("a"), San::of_host("b")]).expect(text);
+            let expected = serde_json::json!({ "apiServer": { "certSANs": ["*.c"], "x": "on" } });
+            assert_eq!(yaml::parse::<Value>(&edited).ok(), Some(expected), "{edited}");
+        }
     }
 
     #[test]

@@ -152,7 +152,10 @@ impl Health {
         for (place, (part, _)) in self.parts.iter().filter(|(place, (_, then))| then.is_ok() && !ended.includes(place))
         {
             let unread = if let Service::Member(_) = place.0 { &now.no_members } else { &now.no_nodes };
-            let why = match now.parts.get(place) {
+            // A node with a new address is matched with its host only afterward.
+            let moved =
+                || now.parts.iter().find(|(other, _)| matches!(place.0, Service::Node(_)) && other.0 == place.0);
+            let why = match now.parts.get(place).or_else(|| moved().map(|(_, state)| state)) {
                 Some((_, Ok(()))) => continue,
                 Some((_, Err(why))) => why,
                 None => unread.as_deref().unwrap_or(trs!("it no longer exists")),

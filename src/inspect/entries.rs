@@ -67,6 +67,7 @@ pub(super) async fn unlisted(file: &Cluster, remote: &Reader, members: Option<&M
         |seen: &&Membership| !file.has_external_etcd() && seen.members.iter().any(|m| owner(file, m).is_some());
     let Some(mut seen) = members.filter(is_ours).cloned() else { return Vec::new() };
     seen.members.retain(|member| member.healthy() && !member.learner && owner(file, member).is_none());
+    seen.members.retain(|member| !file.members().any(|node| super::moved::serves_at(member, node.address)));
     if seen.members.is_empty() {
         return Vec::new();
     }

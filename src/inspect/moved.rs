@@ -34,6 +34,11 @@ pub(super) fn former_address(
     lost(&advertised).filter(|_| !advertised.contains(&known_as)).or_else(|| lost(&listens))
 }
 
+/// A member publishes its new client URL when it starts, while its peer URL stays the old one until it is updated.
+pub(super) fn serves_at(member: &Member, address: IpAddr) -> bool {
+    addresses_in(&member.client_urls.join(",")).contains(&address)
+}
+
 fn addresses_in(list: &str) -> Vec<IpAddr> {
     let all = urls(list).into_iter().map(|url| url.address);
     all.filter(|address| !address.is_loopback() && !address.is_unspecified()).collect()

@@ -308,6 +308,9 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     process.phase = Phase::Running(now);
     process.listens = Some(now + wait);
     process.start = host.ticks();
+    if api.is_some() {
+        world.kube.kubelet_clients.remove(&host.name);
+    }
     process.api = api;
     process.token_controller = TokenController::read(&host.files, &process.args);
     process.alive = Some(watch::channel(()).0);

@@ -54,7 +54,10 @@ pub(super) async fn read_vault(draft: &mut Draft<'_>) -> Result<Vault> {
 
 /// Blocks if a component uses a certificate from one of these CAs that cannot get a successor.
 pub(super) fn check_leaves(draft: &mut Draft<'_>, cas: &[&CertInfo]) {
-    let chains: Vec<_> = draft.survey.certs().filter(|cert| cert.is_ca && !cert.is_self_issued()).cloned().collect();
+    let rotated = draft.transition.record.rotated_keys();
+    let is_bridge = |cert: &CertInfo| rotated.contains(&cert.key_fingerprint);
+    let chains: Vec<_> =
+        draft.survey.certs().filter(|cert| cert.is_ca && !cert.is_self_issued() && !is_bridge(cert)).cloned().collect();
     for leaf in draft.leaves().into_iter().filter(|leaf| leaf.is_used) {
         let is_direct = || cas.iter().any(|ca| leaf.cert.is_from(ca));
         if (!is_replaceable(&leaf) || !is_direct()) && cas.iter().any(|ca| leaf.cert.leads_to(&chains, ca)) {

@@ -225,7 +225,9 @@ impl StepOn<Cluster> for WriteFiles {
         for batch in cluster.worker_batches().split(workers) {
             write_together(batch, plan);
         }
-        plan.restarts_members(members, cluster.members().count());
+        if cx.observed.etcd.as_ref().is_ok_and(|seen| seen.leader().is_some()) {
+            plan.restarts_members(members, cluster.members().count());
+        }
         for change in &changes {
             show(change, plan);
         }

@@ -202,6 +202,9 @@ impl StepOn<Cluster> for UpdateObjects {
             plan.view.unavailable = Some(tr!("all copies of these tokens, permanently. Pods get the new ones"));
             plan.add(PatchAll { at: at.clone(), title, objects, patch: json!({ "data": { "token": null } }) });
         }
+        if self.0.work == Some(crate::inspect::transition::Work::Move) {
+            return Ok(());
+        }
         let shared = (cx.remote.clone(), at, self.0.clone(), returning);
         let missing = move || {
             let (remote, at, transition, returning) = shared.clone();

@@ -26,6 +26,9 @@ pub(super) const LEADERS: [Program; 2] = [Program::ControllerManager, Program::S
 /// The network plugin's files, which no component reads.
 const OF_NETWORK: [&str; 2] = ["/etc/cni", "/etc/calico"];
 
+/// The search for holders finds its own processes, because the paths are among their arguments.
+const OF_THE_SEARCH: [&str; 5] = ["sh", "bash", "sudo", "timeout", "grep"];
+
 pub(super) async fn add_due(draft: &mut Draft<'_>, pending: &mut Pending) -> Result<()> {
     let cx = draft.cx;
     let mut searches = Vec::new();
@@ -63,9 +66,14 @@ pub(super) async fn add_due(draft: &mut Draft<'_>, pending: &mut Pending) -> Res
             .collect();
         searches.push(async move { holders::find(cx, &cx.remote.cached(), node, &paths).await });
     }
-    let found: Vec<_> = side_by_side(searches).try_concat().await?;
+    let mut found: Vec<_> = side_by_side(searches).try_concat().await?;
+    found.retain(|holding| holding.process.is_static || !OF_THE_SEARCH.contains(&holding.process.program.as_str()));
     let (pods, others): (Vec<_>, Vec<_>) = found.into_iter().partition(|holding| holding.restart.is_some());
-    for restart in pods.into_iter().filter_map(|holding| holding.restart) {
+    // While a component's container starts, its process still has the name of the runtime.
+    let is_component = |name: &str| POD_PROGRAMS.iter().any(|program| program.name() == name);
+    for restart in
+        pods.into_iter().filter_map(|holding| holding.restart).filter(|restart| !is_component(&restart.container.name))
+    {
         pending.readers.add(&HostName::new(&restart.host), Runner::Container(restart.container));
     }
     // The pods of workloads have their own step.

@@ -185,11 +185,15 @@ async fn restart_servers(cx: &Ctx, hosts: &[Stale], plan: &mut Plan) {
         }
     }
     plan.view.unavailable = Some(match cx.answering().count() {
-        1 => tr!("etcd and the whole API, for about 30 s. Pods keep running"),
+        count if count == 1 || views.is_empty() => tr!("etcd and the whole API, for about 30 s. Pods keep running"),
         _ => tr!("one master at a time, for about 30 s; then the controllers and the scheduler. Pods keep running"),
     });
     let with_etcd = due.iter().filter(|(host, _)| !host.of(&[Program::Etcd]).is_empty());
-    plan.restarts_members(with_etcd.map(|(host, _)| host.node.name.clone()).collect(), cx.cluster.members().count());
+    let voters = cx.cluster.members().count();
+    // Without quorum, there is none to show. But one or two voters can regain it before their restart, which then pauses it.
+    if !views.is_empty() || voters <= 2 {
+        plan.restarts_members(with_etcd.map(|(host, _)| host.node.name.clone()).collect(), voters);
+    }
     plan.in_parallel(idle);
     // An interrupted run can have left one of them starting.
     for master in cx.answering().filter(|master| due.iter().all(|(host, _)| host.node != **master)) {
