@@ -5917,7 +5917,7 @@ change.tokens:
 change.objects:
   expected_seconds: 10
   en:
-    interrupts: copies of replaced tokens, permanently
+    interrupts: copies of tokens (only in a key rotation)
     title: Update ConfigMaps and Secrets
     what: >-
       Updates outdated CAs, certificates and addresses in the ConfigMaps and Secrets of kubeadm, kube-proxy and Calico.
@@ -5935,7 +5935,7 @@ change.objects:
       until: the old certificates expire (CA extension only)
       cost: deleted objects and replaced tokens are not restored
   zh:
-    interrupts: 被替换 token 的副本（永久失效）
+    interrupts: token 的副本（仅限密钥轮换）
     title: 更新 ConfigMap 和 Secret
     what: >-
       更新 kubeadm、kube-proxy 和 Calico 的 ConfigMap 与 Secret 中过时的 CA、证书和地址。如果 service account 密钥已变更，还会替换 Secret 中保存的 token。kubeadm-certs 和 extension-apiserver-authentication 因变更而过时的，会被删除；后者由 apiserver 重新创建。
@@ -6273,7 +6273,7 @@ move.direct:
       The runbook does not cover address changes.
     verify: No etcd host redirects an old address.
     undo:
-      short: "not needed: etcd no longer uses the rules"
+      short: restore the old addresses, and run the repair again
       until: nothing to undo
       cost: none
   zh:
@@ -6286,7 +6286,7 @@ move.direct:
       手册不涉及地址变更。
     verify: 所有 etcd 主机都不再重定向旧地址。
     undo:
-      short: 不需要：etcd 已不再使用这些规则
+      short: 恢复旧地址，然后重新运行修复
       until: 无需回滚
       cost: 无
   questions:

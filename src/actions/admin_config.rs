@@ -27,7 +27,15 @@ pub struct FetchAdminConfig {
     pub to: PathBuf,
 }
 
+struct Flattened {
+    kubeconfig: String,
+    cas: String,
+}
+
 impl FetchAdminConfig {
+    /// The file next to the kubeconfig that has only its CAs, and so can be given to anyone.
+    pub const BUNDLE: &str = "ca.crt";
+
     async fn embedded(&self, cx: &ActionContext, pem: Option<Pem<'_>>) -> Result<Option<String>, ActionError> {
         Ok(match pem {
             Some(Pem::Inside(data)) => Some(data.to_owned()),
@@ -40,7 +48,7 @@ impl FetchAdminConfig {
     }
 
     /// Only these fields are copied: a credential plugin in a host's file would run on this machine.
-    async fn flatten(&self, cx: &ActionContext) -> Result<String, ActionError> {
+    async fn flatten(&self, cx: &ActionContext) -> Result<Flattened, ActionError> {
         let text = cx.reader().on(&HostName::new(&self.at.host)).need_secret(&self.at.kubeconfig).await?;
         let config = Kubeconfig::parse(text.expose()).map_err(ActionError::NotVerified)?;
         let endpoint = config.server().and_then(ApiEndpoint::in_url).filter(|one| !one.is_local(self.at.address));
@@ -62,7 +70,9 @@ impl FetchAdminConfig {
             "contexts": [{ "name": name, "context": { "cluster": name, "user": admin } }],
             "current-context": name,
         });
-        serde_yaml::to_string(&flat).map_err(|why| ActionError::NotVerified(why.to_string()))
+        let kubeconfig = serde_yaml::to_string(&flat).map_err(|why| ActionError::NotVerified(why.to_string()))?;
+        let blocks = crate::formats::pem::blocks(&ca.unwrap_or_default());
+        Ok(Flattened { kubeconfig, cas: blocks.iter().filter_map(|block| Some(block.cert()?.to_pem())).collect() })
     }
 }
 
@@ -86,14 +96,17 @@ impl Action for FetchAdminConfig {
         let command = format!("(umask 077; {} >{})", over_ssh(&HostName::new(&self.at.host), &view), file(&self.to));
         Shown {
             host: None,
-            title: tr!("save the admin kubeconfig on this machine (0600)"),
+            title: tr!("save the admin kubeconfig and its CAs on this machine (0600)"),
             commands: tr!("# banister does the equivalent of:\n{command}", command),
             short: vec![ShortCommand::anywhere(command)],
         }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let text = self.flatten(cx).await?;
-        write_private(&self.to, &text).map_err(|why| ActionError::Local { path: self.to.clone(), why: why.to_string() })
+        let Flattened { kubeconfig, cas } = self.flatten(cx).await?;
+        for (path, text) in [(self.to.clone(), kubeconfig), (self.to.with_file_name(Self::BUNDLE), cas)] {
+            write_private(&path, &text).map_err(|why| ActionError::Local { path, why: why.to_string() })?;
+        }
+        Ok(())
     }
 }

@@ -128,3 +128,25 @@ fn rewrite_plain(text: &str, change: &mut dyn FnMut(&[Block]) -> Replacements) -
     }
     out + &text[copied..]
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CA: &str = include_str!("../../tests/fixtures/pki/ca.crt");
+
+    #[test]
+    fn a_block_is_replaced_in_each_form_and_all_other_bytes_stay() {
+        let forms: [fn(&str) -> String; 4] = [
+            |pem| format!("# a comment\n{pem}"),
+            |pem| pem.replace('\n', "\r\n"),
+            |pem| format!("ca: |\n  {}\nnext: 1\n", pem.trim_end().replace('\n', "\n  ")),
+            |pem| format!("{{\"certificate-authority-data\": \"{}\"}}", STANDARD.encode(pem)),
+        ];
+        for form in forms {
+            let doubled =
+                rewrite(&form(CA), &mut |group| group.iter().map(|block| block.cert().map(|_| CA.repeat(2))).collect());
+            assert_eq!(doubled, form(&CA.repeat(2)));
+        }
+    }
+}

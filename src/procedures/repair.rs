@@ -183,6 +183,8 @@ impl Repair {
                 next.tried.retain(|attempt| !matches!((stage, attempt), (Stage::Restore, Attempt::Renew)));
                 let examination = self.begin(stage.clone(), checked, workplace).await;
                 next.completed.push(stage.title());
+                let notes = checked.observed.findings.iter().filter(|one| one.code == Code::TransitionNote);
+                next.follow_up.extend(notes.map(|note| format!("{}.", note.what)));
                 next.follow_up
                     .extend(examination.delegate.iter().flat_map(|goal| goal.afterwards(&checked.cluster, &|_| false)));
                 let why =

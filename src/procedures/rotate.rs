@@ -102,6 +102,17 @@ impl Rotate {
         if open.is_none() && matches!(self.round, None | Some(RoundChoice::Trust)) {
             return rotation::begin(cx, &self.options).await;
         }
+        if self.round == Some(RoundChoice::Back)
+            && open.is_none()
+            && record.rotation.as_ref().is_none_or(|one| one.round == Round::Cancel)
+        {
+            return Err(ActionError::Blocked(vec![Finding::block(
+                None,
+                trs!("there is no rotation to roll back"),
+                "",
+                "",
+            )]));
+        }
         let is_unfinished = record.pending.contains_key(&Work::Rotation);
         let Some((rotation, round)) =
             record.rotation.as_ref().and_then(|one| Some((one, self.next_round(one, is_unfinished)?)))
@@ -137,7 +148,12 @@ impl Rotate {
     }
 
     /// Without a pause, the operator has no chance to restart what banister leaves alone.
-    fn check_pauses(&self, transition: Transition) -> Result<Transition, ActionError> {
+    fn check_pauses(&self, mut transition: Transition) -> Result<Transition, ActionError> {
+        if self.round.is_none() && planned(&transition) < Some(Round::Drop) {
+            transition.warnings.push(tr!(
+                "the remaining rounds follow without a pause, and then all old kubeconfigs and tokens stop working"
+            ));
+        }
         if self.round.is_some() || transition.unrestarted.is_empty() {
             return Ok(transition);
         }

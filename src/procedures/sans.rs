@@ -41,7 +41,9 @@ impl Decision for Planned {
         if cx.cluster.installed() == Installed::Kubeadm {
             steps.phase(Phase::CERTIFICATE).on_cluster(Settings(self.change.clone()));
         }
-        steps.phase(transition::VERIFY).on_cluster(served::Verify(self.change.clone()));
+        steps
+            .phase(transition::VERIFY)
+            .on_cluster(served::Verify { change: self.change.clone(), has_new_files: !self.files.files.is_empty() });
     }
 }
 

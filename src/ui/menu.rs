@@ -197,5 +197,6 @@ pub fn add_columns(model: &Model, items: &[Item], lines: &mut Lines) -> Span<'st
     }
     lines.all.extend(rows);
     let explained = chosen.map(|at| &items[at]).filter(|item| !item.note.is_empty());
-    explained.map(|item| span(format!("{} {}", digit(item.place), item.note), Tone::Strong)).unwrap_or_default()
+    let name = |item: &Item| if item.place < DIGITS { digit(item.place) } else { format!("{} ·", item.label) };
+    explained.map(|item| span(format!("{} {}", name(item), item.note), Tone::Strong)).unwrap_or_default()
 }

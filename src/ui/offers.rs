@@ -72,7 +72,12 @@ pub fn items(model: &Model) -> Vec<Item> {
     match chosen {
         Some((at, Next::AskHost(hosts))) => hosts.iter().enumerate().map(|(n, choice)| host(at, n, choice)).collect(),
         Some((at, Next::AskWay(ways))) => ways.iter().map(|one| way(at, one)).collect(),
-        _ => offers.iter().enumerate().map(|(at, offer)| item(model, at, offer.clone())).collect(),
+        _ => {
+            // In an outage that blocks all of the rare actions, the findings need their rows.
+            let has_rare = offers.iter().skip(super::menu::DIGITS).any(|offer| offer.next().is_some());
+            let shown = offers.iter().take(if has_rare { offers.len() } else { super::menu::DIGITS });
+            shown.enumerate().map(|(at, offer)| item(model, at, offer.clone())).collect()
+        }
     }
 }
 

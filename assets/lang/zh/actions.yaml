@@ -272,7 +272,7 @@
 "all components have finished starting": "所有组件均已结束启动过程"
 "not recovered: {left}": "尚未恢复：{left}"
 "{found}; restored all {keys} keys of the snapshot": "{found}；已恢复快照中的全部 {keys} 个键"
-"save the admin kubeconfig on this machine (0600)": "将管理员 kubeconfig 保存到本机（0600）"
+"save the admin kubeconfig and its CAs on this machine (0600)": "将管理员 kubeconfig 及其 CA 保存到本机（0600）"
 "# banister does the equivalent of:\n{command}": "# banister 执行的操作相当于：\n{command}"
 "delete {what}": "删除 {what}"
 "etcd: set the peer URL of {name} to {urls}": "etcd：将 {name} 的 peer URL 设为 {urls}"

@@ -52,6 +52,12 @@ pub async fn plan(cx: &Ctx, days: u16, only_system: bool) -> Result<Transition> 
             )
         }));
     }
+    if former.is_empty() && first_expiry > now() + (i64::from(days) + 1) * DAY {
+        draft
+            .transition
+            .warnings
+            .push(tr!("the CAs already last more than {days} days; --days counts from today", days));
+    }
     draft.settle_files()?;
     draft.transition.undo_until = Some(former.iter().map(|old| old.not_after).min().unwrap_or(i64::MAX));
     draft.transition.result = tr!("the CAs are valid until at least {day}", day = day(first_expiry));

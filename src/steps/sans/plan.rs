@@ -52,12 +52,14 @@ fn unknown_certificate(master: &Node) -> ActionError {
 pub async fn plan(cx: &Ctx, change: &SanChange) -> Result<Transition> {
     let mut draft = Draft::read(cx, &[]).await?;
     let users = Users::find(cx, &draft.survey);
+    let mut unknown = change.remove.clone();
     for master in &cx.cluster.masters.keep {
         let (_, path) = apiserver(cx, master)?;
         let host = draft.survey.0.iter().find(|host| host.node == *master);
         let cert = host
             .and_then(|host| host.document(&path)?.certs().next().cloned())
             .ok_or_else(|| unknown_certificate(master))?;
+        unknown.retain(|name| !cert.sans.contains(name));
         let sans = change.apply(&cert.sans);
         users.check(master, &cert.sans, &sans, &mut draft.blockers);
         if sans != with_added(&cert.sans, &[]) && !draft.transition.substitution.certs.contains_key(&cert.fingerprint) {
@@ -65,6 +67,10 @@ pub async fn plan(cx: &Ctx, change: &SanChange) -> Result<Transition> {
         }
         edit_openssl_conf(&mut draft, master, change).await?;
     }
+    draft
+        .transition
+        .warnings
+        .extend((!unknown.is_empty()).then(|| tr!("no apiserver certificate has {names}", names = join(unknown))));
     draft.settle_files()?;
     draft.transition.undo_until = Some(i64::MAX);
     Ok(draft.transition)

@@ -18,7 +18,11 @@ pub const RESTART: About = About::new("san.restart", Risk::Disruptive, EtcdNeed:
 /// The minor version of Kubernetes since which an apiserver reloads its serving certificate.
 const RELOADS_SINCE: u32 = 17;
 
-pub struct Verify(pub super::SanChange);
+pub struct Verify {
+    pub change: super::SanChange,
+    pub has_new_files: bool,
+}
+
 pub struct Restart;
 
 /// Whether the apiserver of a master notices a new certificate by itself.
@@ -79,13 +83,20 @@ impl StepOn<Cluster> for Verify {
         Ok(cx.missing(&served(cx, &cluster.masters.keep)?).await?.pop())
     }
 
+    fn follows(&self, _: &Ctx, _: &Self::State) -> bool {
+        self.has_new_files
+    }
+
     fn probe(&self, _: &Ctx, _: &Cluster, missing: &Self::State) -> Probe {
         match missing {
             Some(why) => Probe::Todo(why.clone()),
-            None if self.0.add.is_empty() => {
-                Probe::Done(tr!("each apiserver serves a certificate without {names}", names = join(&self.0.remove)))
+            None if self.change.add.is_empty() => Probe::Done(tr!(
+                "each apiserver serves a certificate without {names}",
+                names = join(&self.change.remove)
+            )),
+            None => {
+                Probe::Done(tr!("each apiserver serves a certificate with {names}", names = join(&self.change.add)))
             }
-            None => Probe::Done(tr!("each apiserver serves a certificate with {names}", names = join(&self.0.add))),
         }
     }
 

@@ -233,11 +233,8 @@ impl StepOn<Cluster> for WriteFiles {
         }
         if let Some(until) = self.transition.undo_until {
             self.add_undo(cx, &changes, until, plan);
-        } else if self.transition.vault.is_some() {
-            plan.view.undo.short = tr!("run the same command with `--round back`");
-        } else {
-            plan.view.undo.short = tr!("restore the old addresses, and run the repair again");
         }
+        self.transition.show_way_back(plan);
         Ok(())
     }
 }

@@ -38,6 +38,23 @@ pub struct Transition {
     pub(super) unavailable_services: Vec<String>,
 }
 
+impl Transition {
+    /// Shows how to reverse a transition that `banister undo` does not roll back.
+    pub(super) fn show_way_back(&self, plan: &mut crate::engine::Plan) {
+        let has_dropped = self
+            .record
+            .rotation
+            .as_ref()
+            .is_some_and(|rotation| rotation.round == crate::inspect::transition::Round::Drop);
+        plan.view.undo.short = match self.work {
+            Some(Work::Rotation) if has_dropped => tr!("`--round back`, but never after a leak"),
+            Some(Work::Rotation) => tr!("run the same command with `--round back`"),
+            Some(Work::Move) => tr!("restore the old addresses, and run the repair again"),
+            Some(Work::Extension) | None => return,
+        };
+    }
+}
+
 #[derive(Clone)]
 pub struct FileChange {
     pub host: HostName,

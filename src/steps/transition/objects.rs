@@ -194,12 +194,14 @@ impl StepOn<Cluster> for UpdateObjects {
         for object in obsolete {
             plan.add(DeleteObject { at: at.clone(), object });
         }
+        self.0.show_way_back(plan);
         if published.old_tokens.is_empty() {
             plan.view.risk = Risk::Reversible;
         } else {
             let objects = published.old_tokens;
             let title = tr!("replace the token in {n} Secret" | "replace the tokens in {n} Secrets" % objects.len());
             plan.view.unavailable = Some(tr!("all copies of these tokens, permanently. Pods get the new ones"));
+            plan.warn(trs!("the old tokens cannot be restored"));
             plan.add(PatchAll { at: at.clone(), title, objects, patch: json!({ "data": { "token": null } }) });
         }
         if self.0.work == Some(crate::inspect::transition::Work::Move) {

@@ -94,6 +94,7 @@ impl StepOn<Cluster> for Begin {
         for master in cx.answering() {
             plan.undo_run(&master.name, cx.restore(&BEGIN, Record::PATH.as_ref()));
         }
+        transition.show_way_back(plan);
         if transition.vault.is_some() {
             plan.note(tr!(
                 "until the rotation ends, {path} on each master holds the old and the new keys",
@@ -156,6 +157,12 @@ impl StepOn<Cluster> for Finish {
     async fn verify(&self, cx: &Ctx, _: &Cluster, _: Record, found: String) -> Result<Vec<String>> {
         let transition = &self.0;
         let mut results = vec![found, tr!("admin kubeconfig: {path}", path = admin_config(cx).display())];
+        if !transition.substitution.bundles.is_empty() {
+            results.push(tr!(
+                "CA bundle for clients: {path}",
+                path = admin_config(cx).with_file_name(FetchAdminConfig::BUNDLE).display()
+            ));
+        }
         results.extend(transition.leftovers.iter().cloned());
         results.extend(leftovers::in_api(cx, &transition.substitution, &transition.pods).await);
         Ok(results)

@@ -77,7 +77,10 @@ impl Restart {
         let moves = &self.transition.substitution.addresses;
         let flags = join(component.flags.iter().map(|(flag, value)| format!("--{flag}={value} ")));
         let used: Vec<_> = addresses::used_in(&flags).collect();
-        is_pod(component) && moves.values().any(|new| used.contains(new)) && moves.keys().all(|old| !used.contains(old))
+        // systemd keeps starting an etcd that fails, and etcd reads its certificates at each handshake.
+        let has_all_files =
+            is_pod(component) || (component.program == Program::Etcd && component.config_file().is_none());
+        has_all_files && moves.values().any(|new| used.contains(new)) && moves.keys().all(|old| !used.contains(old))
     }
 
     async fn read_host(&self, cx: &Ctx, node: &Node, wave: &Wave) -> Result<Stale> {
@@ -262,6 +265,7 @@ impl StepOn<Cluster> for Restart {
             record.serial += 1;
             record::write(cx, &record, None, plan)?;
         }
+        self.transition.show_way_back(plan);
         let is_move = self.transition.work == Some(Work::Move);
         let has_new_unit =
             |host: &&Stale| is_move || host.of(&[Program::ControllerManager]).into_iter().any(|one| !is_pod(one));

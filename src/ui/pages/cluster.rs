@@ -48,6 +48,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         return fill_details(model, findings, sheet);
     }
     let question = match model.list {
+        Some(List::Ways { offer, .. }) if offer >= menu::DIGITS => trs!("Choose what to do:"),
         Some(List::Ways { .. }) => trs!("The API endpoint points only to this master. Choose a solution:"),
         Some(_) => trs!("Choose a master to see the plan."),
         None => trs!("Actions"),

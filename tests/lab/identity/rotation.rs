@@ -30,6 +30,7 @@ fn install(story: &Story, ran: &Ran) {
     let Some((_, rest)) = ran.said.rsplit_once("admin kubeconfig: ") else { panic!("no kubeconfig: {}", ran.last()) };
     let path = rest.split([';', '\n']).next().unwrap_or_default().trim();
     story.save(INSTALLED, std::fs::read(path).expect(path));
+    assert_eq!(std::fs::read(Path::new(path).with_file_name("ca.crt")).expect("a bundle"), installed(story).cas);
 }
 
 fn save_the_old_state(story: &Story) {

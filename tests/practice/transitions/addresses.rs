@@ -55,3 +55,13 @@ async fn swapped_addresses_are_refused_with_a_way_that_works() {
     outage.run_all(Repair::default()).await.ends(Outcome::Done);
     assert_survives_a_reboot(&mut outage).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_member_with_another_name_is_recognized_at_its_old_peer_url() {
+    let mut outage = cluster("kubespray");
+    move_masters(&mut outage, &[137, 138]);
+    outage.kill = Some(super::Kill::After("member update"));
+    assert_eq!(outage.run_all(Repair::default()).await.outcome, None);
+    outage.run_all(Repair::default()).await.ends(Outcome::Done);
+    assert_survives_a_reboot(&mut outage).await;
+}
