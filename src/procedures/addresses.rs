@@ -64,7 +64,7 @@ impl Procedure for FollowAddresses {
     fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
         Box::pin(async move {
             let Some(cx) = context(checked, workplace, |_| false) else { return Examination::default() };
-            examined(checked, addresses::plan(&cx).await, |relocation| &relocation.transition)
+            examined(checked, Box::pin(addresses::plan(&cx)).await, |relocation| &relocation.transition)
         })
     }
 

@@ -66,7 +66,9 @@ impl Procedure for Extend {
         Box::pin(async move {
             let blocks = blocks(&checked.cluster, &checked.observed);
             let Some(cx) = context(checked, workplace, blocks) else { return Examination::default() };
-            examined(checked, extension::plan(&cx, self.days, self.only_system).await, |transition| transition)
+            examined(checked, Box::pin(extension::plan(&cx, self.days, self.only_system)).await, |transition| {
+                transition
+            })
         })
     }
 

@@ -100,7 +100,7 @@ impl Rotate {
         let command = format!("banister ca rotate {}", cx.cluster.argument());
         let open = record.open_rotation();
         if open.is_none() && matches!(self.round, None | Some(RoundChoice::Trust)) {
-            return rotation::begin(cx, &self.options).await;
+            return Box::pin(rotation::begin(cx, &self.options)).await;
         }
         if self.round == Some(RoundChoice::Back)
             && open.is_none()
@@ -135,7 +135,7 @@ impl Rotate {
             let what = tr!("the rotation in progress is for {keys}", keys = Purpose::flag(&rotation.purposes()));
             return Err(refused(what, tr!("Leave out --only to continue it, then start another rotation.")));
         }
-        let transition = rotation::proceed(cx, rotation.clone(), round, &self.options).await?;
+        let transition = Box::pin(rotation::proceed(cx, rotation.clone(), round, &self.options)).await?;
         match transition.files.first() {
             Some(file) if self.done.iter().filter(|done| Some(**done) == planned(&transition)).count() > 1 => {
                 Err(refused(

@@ -854,3 +854,5 @@
 "there is no rotation to roll back": "没有可回滚的轮换"
 "the remaining rounds follow without a pause, and then all old kubeconfigs and tokens stop working": "其余各轮将连续执行，之后所有旧的 kubeconfig 和 token 都会失效"
 "CA bundle for clients: {path}": "供客户端使用的 CA bundle：{path}"
+"[plan] {id}: depends on what the earlier steps change": "[plan] {id}：取决于前面步骤的变更"
+"{path} does not have the content that an earlier step writes": "{path} 还没有前面步骤应写入的内容"

@@ -98,7 +98,7 @@ async fn probe_all(steps: &[PhasedStep], is_outage: bool, console: &Console) -> 
             Ok(probe) => {
                 todo += usize::from(matches!(probe, Probe::Todo(_)));
                 if !is_markdown(console) {
-                    print_step(step, &probe, console).await;
+                    print_step(step, &probe, todo > 0, console).await;
                 }
             }
             Err(e) => {
@@ -117,11 +117,15 @@ async fn probe_all(steps: &[PhasedStep], is_outage: bool, console: &Console) -> 
     ))
 }
 
-async fn print_step(step: &PhasedStep, probe: &Probe, console: &Console) {
+async fn print_step(step: &PhasedStep, probe: &Probe, is_after_changes: bool, console: &Console) {
     let id = &step.id();
     match probe {
         Probe::Done(seen) => {
-            let line = tr!("[plan] {id}: nothing to do: {seen}", id, seen);
+            let line = if is_after_changes && step.follows() {
+                tr!("[plan] {id}: depends on what the earlier steps change", id)
+            } else {
+                tr!("[plan] {id}: nothing to do: {seen}", id, seen)
+            };
             console.tell(&Record::Step { step: id, state: State::AlreadyDone { seen } }, [line]);
         }
         Probe::Blocked(findings) => {

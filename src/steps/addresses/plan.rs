@@ -126,7 +126,7 @@ pub async fn plan(cx: &Ctx) -> Result<Relocation> {
         pending.readers.add(&worker.name, Runner::Component(Program::Kubelet));
     }
     pending.moves = moves.clone();
-    let transition = Arc::new(draft.finish(Work::Move, pending).await?);
+    let transition = Arc::new(Box::pin(draft.finish(Work::Move, pending)).await?);
     Ok(Relocation { transition, has_quorum, cleanup: cleanup.map(Arc::new) })
 }
 

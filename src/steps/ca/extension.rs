@@ -63,7 +63,7 @@ pub async fn plan(cx: &Ctx, days: u16, only_system: bool) -> Result<Transition> 
     draft.transition.result = tr!("the CAs are valid until at least {day}", day = day(first_expiry));
     let mut pending = draft.pending(Work::Extension);
     limits::choose_pods(cx, &purposes, only_system, &mut pending.pods);
-    draft.finish(Work::Extension, pending).await
+    Box::pin(draft.finish(Work::Extension, pending)).await
 }
 
 /// The version of a CA that all hosts get.

@@ -211,7 +211,7 @@ async fn finish(mut draft: Draft<'_>, rotation: Rotation, options: &Options) -> 
     }
     transition.pods = transition.record.pods.clone();
     transition.record.rotation = Some(rotation);
-    draft.finish(Work::Rotation, pending).await
+    Box::pin(draft.finish(Work::Rotation, pending)).await
 }
 
 /// A kubelet requests new tokens for its pods when it starts. Returns whether this round changes the signing key.

@@ -168,7 +168,7 @@ impl<'c> Draft<'c> {
         };
         decide(&mut later)?;
         later.settle_files()?;
-        Ok(later.transition)
+        Ok(Transition { is_second: true, ..later.transition })
     }
 
     /// Completes the transition. `pending` has what its kind adds to the restarts of the files' readers.

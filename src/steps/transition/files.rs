@@ -46,6 +46,11 @@ impl WriteFiles {
         self.transition.files.iter().zip(states).filter(|(change, now)| now.sha256 != change.new.file.sha256)
     }
 
+    /// The first file that has neither its old nor its new content.
+    fn unexpected<'a>(&'a self, states: &'a [FileState]) -> Option<&'a FileChange> {
+        self.unwritten(states).find(|(change, now)| now.sha256 != change.old.file.sha256).map(|(change, _)| change)
+    }
+
     /// Without an undo, each attempt keeps its own copies, because it can replace different keys.
     fn backup(&self, cx: &Ctx, path: &Path) -> PathBuf {
         match self.transition.undo_until {
@@ -174,7 +179,14 @@ impl StepOn<Cluster> for WriteFiles {
         for own in self.transition.files.chunk_by(|a, b| a.host == b.host) {
             reads.push(cx.on(&own[0].host).stat_all(own.iter().map(|change| change.path().to_owned()).collect()));
         }
-        Ok(side_by_side(reads).try_concat().await?)
+        let states: Vec<_> = side_by_side(reads).try_concat().await?;
+        match self.unexpected(&states).filter(|_| self.transition.is_second) {
+            Some(change) => fail(tr!(
+                "{path} does not have the content that an earlier step writes",
+                path = change.path().display()
+            )),
+            None => Ok(states),
+        }
     }
 
     fn risk(&self, _: &Ctx) -> Risk {
@@ -182,7 +194,7 @@ impl StepOn<Cluster> for WriteFiles {
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, states: &Self::State) -> Probe {
-        if let Some((change, _)) = self.unwritten(states).find(|(change, now)| now.sha256 != change.old.file.sha256) {
+        if let Some(change) = self.unexpected(states) {
             return Probe::Blocked(vec![changed_since(Some(&change.host), change.path())]);
         }
         match self.unwritten(states).count() {

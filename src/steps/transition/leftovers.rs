@@ -79,7 +79,7 @@ impl Mentions {
             }
             Value::Array(items) => items.iter().for_each(|item| self.add(item)),
             Value::Object(fields) => {
-                fields.iter().filter(|(name, _)| *name != "schema").for_each(|(_, field)| self.add(field))
+                fields.iter().filter(|(name, _)| *name != "schema").for_each(|(_, field)| self.add(field));
             }
             _ => {}
         }

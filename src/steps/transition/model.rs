@@ -34,13 +34,15 @@ pub struct Transition {
     pub leftovers: Vec<String>,
     /// The clients of the API that banister does not restart.
     pub unrestarted: Vec<String>,
+    /// Whether it changes files that an earlier step of the same run writes.
+    pub(super) is_second: bool,
     pub(super) reached: Before,
     pub(super) unavailable_services: Vec<String>,
 }
 
 impl Transition {
     /// Shows how to reverse a transition that `banister undo` does not roll back.
-    pub(super) fn show_way_back(&self, plan: &mut crate::engine::Plan) {
+    pub(super) fn show_way_back(&self, plan: &mut Plan) {
         let has_dropped = self
             .record
             .rotation

@@ -97,7 +97,7 @@ impl StepOn<Cluster> for Verify {
     type State = Vec<String>;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<String>> {
-        Ok(missing(cx, &self.0).await.unwrap_or_else(|why| vec![why.to_string()]))
+        Ok(Box::pin(missing(cx, &self.0)).await.unwrap_or_else(|why| vec![why.to_string()]))
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, missing: &Vec<String>) -> Probe {
@@ -116,7 +116,7 @@ impl StepOn<Cluster> for Verify {
         let shared = (cx.clone(), self.0.clone());
         let check = move || {
             let (cx, transition) = shared.clone();
-            async move { missing(&cx, &transition).await }
+            async move { Box::pin(missing(&cx, &transition)).await }
         };
         plan.wait(Until::new(trs!("wait until the cluster is healthy"), check), SETTLES);
         Ok(())

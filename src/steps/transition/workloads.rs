@@ -1,4 +1,4 @@
-//! The Deployments, DaemonSets and StatefulSets of a cluster, and which of them a transition restarts.
+//! The workloads of a cluster, and which of them a transition restarts.
 
 use serde_json::Value;
 
@@ -36,9 +36,9 @@ enum Account {
 impl Workload {
     pub async fn all(api: &KubeLook) -> Result<Vec<Self>> {
         let lists = tokio::try_join!(
-            api.list_any("/apis/apps/v1/daemonsets", |value| Self::read("daemonset", value)),
-            api.list_any("/apis/apps/v1/deployments", |value| Self::read("deployment", value)),
-            api.list_any("/apis/apps/v1/statefulsets", |value| Self::read("statefulset", value)),
+            Box::pin(api.list_any("/apis/apps/v1/daemonsets", |value| Self::read("daemonset", value))),
+            Box::pin(api.list_any("/apis/apps/v1/deployments", |value| Self::read("deployment", value))),
+            Box::pin(api.list_any("/apis/apps/v1/statefulsets", |value| Self::read("statefulset", value))),
         )?;
         Ok(<[_; 3]>::from(lists).into_iter().flatten().collect())
     }

@@ -416,7 +416,7 @@ impl Author {
             Verb::Backup { .. } | Verb::Defrag => {}
             Verb::Renew(Some(30)) if self.shape.days_left != Some(20) => {}
             Verb::Restore { .. } | Verb::Renew(_) | Verb::Transition(_) => {
-                self.can_undo.push(Undoable { from, added: Vec::new() })
+                self.can_undo.push(Undoable { from, added: Vec::new() });
             }
             Verb::Undo if self.can_undo.is_empty() || self.dice.percent(8) => {}
             Verb::Undo => {
