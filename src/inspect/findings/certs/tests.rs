@@ -78,7 +78,7 @@ fn dates_are_judged_to_the_day() {
     Base::with(|b| ca_of(b, "master01").not_after = NOW - 5 * DAY).assert_found(
         Block,
         "ca.crt expired 5 days ago",
-        "two rolling restarts",
+        "banister ca extend",
     );
 }
 
