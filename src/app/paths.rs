@@ -84,10 +84,15 @@ fn safe(name: &str) -> PathBuf {
 
 /// Writes a file that only the current user can read, even if it already existed with another mode.
 pub(super) fn write_private(path: &Path, text: &str) -> io::Result<()> {
+    create_private(path)?.write_all(text.as_bytes())
+}
+
+/// Creates or empties a file that only the user can read.
+pub(super) fn create_private(path: &Path) -> io::Result<std::fs::File> {
     DirBuilder::new().recursive(true).mode(0o700).create(path.parent().unwrap_or(path))?;
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
+    let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
     file.set_permissions(Permissions::from_mode(0o600))?;
-    file.write_all(text.as_bytes())
+    Ok(file)
 }
 
 #[cfg(test)]

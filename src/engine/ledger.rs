@@ -9,9 +9,8 @@ use crate::guard::Ledger;
 /// First format with checksums.
 const WITH_CHECKSUMS: u32 = 4;
 
-/// `lines` are the records of all runs of one procedure, oldest first.
-pub fn ledger(lines: &[Line]) -> Ledger {
-    let mut ledger = Ledger::default();
+/// Adds the records of the next run of a procedure.
+pub fn extend_ledger(ledger: &mut Ledger, lines: &[Line]) {
     // Time of the line before, and start of a step in an older format.
     let mut last = 0;
     let mut old_step = None;
@@ -19,7 +18,7 @@ pub fn ledger(lines: &[Line]) -> Ledger {
     for line in lines {
         let at = line.at.parse::<jiff::Timestamp>().map_or(last, jiff::Timestamp::as_second);
         match &line.record {
-            Record::Run { .. } | Record::End { .. } => interrupt(&mut ledger, old_step.take(), last),
+            Record::Run { .. } | Record::End { .. } => interrupt(ledger, old_step.take(), last),
             Record::Cluster(then) => cluster = Some(then),
             Record::Before { found, intended, .. } => ledger.begins(at, found, intended),
             Record::After { changed, .. } => ledger.ends(at, changed),
@@ -41,8 +40,7 @@ pub fn ledger(lines: &[Line]) -> Ledger {
         }
         last = at;
     }
-    interrupt(&mut ledger, old_step, last);
-    ledger
+    interrupt(ledger, old_step, last);
 }
 
 /// A run ends, perhaps in the middle of a step.

@@ -32,7 +32,7 @@ pub use confirm::{Confirmed, Operator};
 pub use edit::Edit;
 pub use event::{Ending, Event, Outcome};
 pub(crate) use joining::Joining;
-pub use ledger::ledger;
+pub use ledger::extend_ledger;
 pub use pace::{Pace, PromptNumber};
 pub use phase::{Phase, PhasedStep};
 pub use plan::{Plan, PlanView};

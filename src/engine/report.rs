@@ -94,14 +94,6 @@ pub fn report(lines: &[Line], backups: String, begun: fn(&[Line]) -> Vec<undo::B
 }
 
 impl Report {
-    /// Adds the runs of other changes.
-    #[must_use]
-    pub fn with_runs_of(mut self, others: impl IntoIterator<Item = Self>) -> Self {
-        self.runs.extend(others.into_iter().flat_map(|other| other.runs));
-        self.runs.sort_by_key(|run| run.began.parse::<jiff::Timestamp>().ok());
-        self
-    }
-
     fn add(&mut self, line: &Line) {
         if let Record::Run { cluster, operator, stamp, .. } = &line.record {
             self.cluster.clone_from(cluster);
@@ -161,21 +153,38 @@ impl Report {
     }
 
     pub fn markdown(&self) -> String {
-        let mut out = tr!("# Changes to {cluster}\n\n", cluster = text(&self.cluster));
-        let mut stamp = "";
+        let mut out = self.markdown_title();
+        let mut previous = None;
         for run in &self.runs {
-            if std::mem::replace(&mut stamp, &run.stamp) != run.stamp {
-                out += if out.ends_with("\n\n") { "" } else { "\n---\n\n" };
-                out += &tr!(
-                    "Rollback copies on the hosts: {stamp} in the backup directory. On this machine: {backups}.",
-                    stamp = code(stamp),
-                    backups = code(&self.backups)
-                );
-                out.push('\n');
-            }
-            run.markdown(&mut out);
+            out += &self.markdown_of_run(run, previous.replace(run.stamp.as_str()));
         }
-        out += trs!("\n## Steps that you can still roll back\n\n");
+        out + &self.markdown_undo()
+    }
+
+    pub fn markdown_title(&self) -> String {
+        tr!("# Changes to {cluster}\n\n", cluster = text(&self.cluster))
+    }
+
+    /// The section for one run. `previous` is the stamp of the run before it.
+    pub fn markdown_of_run(&self, run: &Run, previous: Option<&str>) -> String {
+        let mut out = String::new();
+        if previous != Some(&run.stamp) {
+            if previous.is_some() {
+                out += "\n---\n\n";
+            }
+            out += &tr!(
+                "Rollback copies on the hosts: {stamp} in the backup directory. On this machine: {backups}.",
+                stamp = code(&run.stamp),
+                backups = code(&self.backups)
+            );
+            out.push('\n');
+        }
+        run.markdown(&mut out);
+        out
+    }
+
+    pub fn markdown_undo(&self) -> String {
+        let mut out = trs!("\n## Steps that you can still roll back\n\n").to_owned();
         if self.undo.is_empty() {
             out += trs!("None: no step was started, or all were rolled back.\n");
         }

@@ -47,7 +47,14 @@ pub struct Begun {
 /// A step that ran twice (a retry, a resumed run) appears once. The undo actions of the later run come first, then
 /// those of the earlier run: only the earlier run saw the host before any change.
 pub fn begun(lines: &[Line]) -> Vec<Begun> {
-    let mut steps: Vec<Begun> = Vec::new();
+    let mut steps = Vec::new();
+    update_begun(&mut steps, lines);
+    steps.reverse();
+    steps
+}
+
+/// Applies later records to the steps that can be undone, which are ordered oldest first.
+pub fn update_begun(steps: &mut Vec<Begun>, lines: &[Line]) {
     for together in lines.chunk_by(is_same_undo) {
         let line = &together[0];
         match &line.record {
@@ -80,8 +87,6 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
             _ => {}
         }
     }
-    steps.reverse();
-    steps
 }
 
 /// Whether both lines record undone actions of one step, as a batch writes them.

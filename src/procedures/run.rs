@@ -9,14 +9,12 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::{
     Examination, Goal, RunLogs, Steps, backup_dir, catalog,
-    history::{History, Runs},
+    history::{Continued, History},
 };
 use crate::{
     actions::{Lease, lock::Claim},
     cluster::HostName,
-    engine::{
-        Advisor, Engine, Event, Operator, Phase, PhasedStep, RunLog, ledger, phase::up_to, run_log::Record, undo::Begun,
-    },
+    engine::{Advisor, Engine, Event, Operator, Phase, PhasedStep, RunLog, phase::up_to, run_log::Record, undo::Begun},
     guard::{Guard, Identity, Ledger, Mandate},
     inspect::{Checked, Finding, Observed, Severity},
     remote::{Reader, SharedRemote, clean, etcd::EtcdApi},
@@ -100,11 +98,11 @@ pub async fn prepare(
     // The guard refuses an undo with another cluster's run logs, and says why.
     let mistaken = if procedure.is_undo() { history.mistaken() } else { None };
     let runs = mistaken.map(|foreign| &foreign.runs).or(history.with_backup(&backup_name));
-    let mut ledger = runs.map(|runs| ledger(&runs.lines)).unwrap_or_default();
+    let Continued { mut ledger, earlier } =
+        runs.map(|runs| runs.load(&*workplace.run_logs)).transpose()?.unwrap_or_default();
     if let Some(foreign) = mistaken {
         ledger.is_foreign(foreign.why.clone());
     }
-    let earlier = runs.map(Runs::begun).unwrap_or_default();
 
     let cx = Arc::new(Ctx {
         cluster,

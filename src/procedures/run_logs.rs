@@ -1,13 +1,18 @@
 //! Where the run logs of a cluster are kept.
 
-use std::{io::ErrorKind, path::PathBuf};
+use std::{
+    io::ErrorKind,
+    path::{Path, PathBuf},
+};
 
 use crate::engine::{RunLog, run_log::Line};
 
 /// The run logs under the name of one cluster.
 pub trait RunLogs: Send + Sync {
-    /// The lines of each run, oldest first. Fails if a run log cannot be read: its steps would be missing.
-    fn read(&self) -> Result<Vec<Vec<Line>>, String>;
+    /// The names of all run logs, oldest first.
+    fn names(&self) -> Result<Vec<PathBuf>, String>;
+
+    fn read(&self, name: &Path) -> Result<Vec<Line>, String>;
 
     fn create(&self, name: &str) -> Result<RunLog, String>;
 }
@@ -16,9 +21,8 @@ pub trait RunLogs: Send + Sync {
 #[derive(Debug, Clone)]
 pub struct RunLogDir(pub PathBuf);
 
-impl RunLogDir {
-    /// The oldest first.
-    fn files(&self) -> Result<Vec<PathBuf>, String> {
+impl RunLogs for RunLogDir {
+    fn names(&self) -> Result<Vec<PathBuf>, String> {
         let mut files: Vec<PathBuf> = match std::fs::read_dir(&self.0) {
             Ok(entries) => entries.flatten().map(|entry| entry.path()).collect(),
             Err(e) if e.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
@@ -29,11 +33,9 @@ impl RunLogDir {
         files.sort();
         Ok(files)
     }
-}
 
-impl RunLogs for RunLogDir {
-    fn read(&self) -> Result<Vec<Vec<Line>>, String> {
-        self.files()?.iter().map(|file| RunLog::read(file).map_err(|e| e.to_string())).collect()
+    fn read(&self, name: &Path) -> Result<Vec<Line>, String> {
+        RunLog::read(name).map_err(|e| e.to_string())
     }
 
     fn create(&self, name: &str) -> Result<RunLog, String> {
@@ -49,12 +51,16 @@ impl RoutineLogs {
 }
 
 impl RunLogs for RoutineLogs {
-    fn read(&self) -> Result<Vec<Vec<Line>>, String> {
+    fn names(&self) -> Result<Vec<PathBuf>, String> {
         Ok(Vec::new())
     }
 
+    fn read(&self, name: &Path) -> Result<Vec<Line>, String> {
+        self.0.read(name)
+    }
+
     fn create(&self, name: &str) -> Result<RunLog, String> {
-        for old in self.0.files()?.iter().rev().skip(Self::KEPT - 1) {
+        for old in self.0.names()?.iter().rev().skip(Self::KEPT - 1) {
             // One that stays does no harm.
             let _ = std::fs::remove_file(old);
         }

@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    path::Path,
+    path::{Path, PathBuf},
     sync::{
         Arc, Mutex,
         atomic::{AtomicUsize, Ordering},
@@ -78,10 +78,19 @@ impl LogSink for Paper {
     }
 }
 
+fn each_run(lines: &[Line]) -> impl Iterator<Item = &[Line]> {
+    lines.chunk_by(|_, next| !matches!(next.record, Record::Run { .. }))
+}
+
 impl RunLogs for Paper {
-    fn read(&self) -> Result<Vec<Vec<Line>>, String> {
-        let lines = self.lines.lock().unwrap();
-        Ok(lines.chunk_by(|_, next| !matches!(next.record, Record::Run { .. })).map(<[Line]>::to_vec).collect())
+    fn names(&self) -> Result<Vec<PathBuf>, String> {
+        let count = each_run(&self.lines.lock().unwrap()).count();
+        Ok((0..count).map(|index| index.to_string().into()).collect())
+    }
+
+    fn read(&self, name: &Path) -> Result<Vec<Line>, String> {
+        let index = name.to_string_lossy().parse().unwrap();
+        Ok(each_run(&self.lines.lock().unwrap()).nth(index).unwrap().to_vec())
     }
 
     fn create(&self, name: &str) -> Result<RunLog, String> {
@@ -237,7 +246,7 @@ impl TestCluster {
 
     /// Each run begins in another second, because the names of backup directories have no finer time.
     pub async fn prepare_examined(&self, goal: Goal, checked: Checked, examination: &Examination) -> Prepared {
-        let runs = Duration::from_secs(self.paper.read().unwrap().len() as u64);
+        let runs = Duration::from_secs(self.paper.names().unwrap().len() as u64);
         let date = jiff::Timestamp::now() + *self.later.lock().unwrap() + runs;
         self.prepare_at(goal, checked, examination, date).await
     }

@@ -27,7 +27,7 @@ pub use groups::GroupArgs;
 pub use identity::{CaCommand, SanCommand, TargetArgs};
 pub use line::Line;
 pub use masters::{AddArgs, ChangeArgs, RemoveArgs, ReplaceArgs};
-pub use old_report::old_json;
+pub use old_report::{old_frame, old_run};
 pub use read::read;
 pub use repair::RepairArgs;
 pub use restore::RestoreArgs;

@@ -3,21 +3,25 @@
 use serde_json::Value;
 
 use crate::{
-    engine::report::Report,
+    engine::report::{Report, Run},
     old_names::{FLAGS, REPORT_KEYS, STEP_KINDS},
 };
 
-pub fn old_json(report: &Report) -> Value {
-    let mut report = report.clone();
-    for run in &mut report.runs {
-        for done in &mut run.steps {
-            done.step = old_step(&done.step);
-            done.confirmed_by = FLAGS.old(&done.confirmed_by).into();
-        }
-        for found in &mut run.found {
-            found.step = old_step(&found.step);
-        }
+pub fn old_run(run: &Run) -> Value {
+    let mut run = run.clone();
+    for done in &mut run.steps {
+        done.step = old_step(&done.step);
+        done.confirmed_by = FLAGS.old(&done.confirmed_by).into();
     }
+    for found in &mut run.found {
+        found.step = old_step(&found.step);
+    }
+    with_old_keys(serde_json::to_value(run).unwrap_or_default())
+}
+
+/// Converts a report that has no runs.
+pub fn old_frame(report: &Report) -> Value {
+    let mut report = report.clone();
     for (step, _) in &mut report.undo {
         *step = old_step(step);
     }

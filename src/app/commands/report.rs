@@ -1,52 +1,109 @@
 //! `banister report`, and the report that a run leaves next to its run log.
 
-use std::path::PathBuf;
+use std::{
+    io::{self, BufWriter, Write},
+    path::PathBuf,
+};
+
+use serde::{
+    Serialize, Serializer,
+    ser::{Error, SerializeMap, SerializeSeq},
+};
+use serde_json::json;
 
 use super::no_tui::{print_lines, print_messages};
 use crate::{
     app::{
-        cli::{Output, ReportArgs, old_json},
+        cli::{Output, ReportArgs, old_frame, old_run},
         exit::Code,
         paths,
     },
     cluster::Cluster,
-    engine::{Outcome, report::Report},
+    engine::Outcome,
     inspect::json::cleaned,
-    procedures::{RunLogDir, history},
+    procedures::{RunLogDir, history::FullReport},
 };
-
-/// `None` if there are no run logs.
-fn read(home: &paths::Home, cluster: &Cluster) -> Result<Option<Report>, String> {
-    history::report(&RunLogDir(home.run_logs(cluster)), cluster, &home.backups(cluster))
-}
 
 /// Writes the report next to the run logs. `None` if there are none.
 pub fn write(home: &paths::Home, cluster: &Cluster) -> Result<Option<PathBuf>, String> {
-    let Some(report) = read(home, cluster)? else { return Ok(None) };
-    let path = home.run_logs(cluster).join("report.md");
-    paths::write_private(&path, &report.markdown())
-        .map_err(|why| tr!("{path}: {why}; check free space and permissions", path = path.display(), why))?;
+    let run_logs = RunLogDir(home.run_logs(cluster));
+    let Some(report) = FullReport::open(&run_logs, cluster, &home.backups(cluster))? else { return Ok(None) };
+    let path = run_logs.0.join("report.md");
+    let failed = |why: io::Error| tr!("{path}: {why}; check free space and permissions", path = path.display(), why);
+    let mut file = paths::create_private(&path).map_err(failed)?;
+    report.markdown(|part| file.write_all(part.as_bytes()).map_err(failed))?;
     Ok(Some(path))
 }
 
 /// Prints the report. Returns the exit code.
 pub fn print(home: &paths::Home, cluster: &Cluster, args: &ReportArgs) -> Code {
-    let run_logs = home.run_logs(cluster);
-    let report = read(home, cluster).map_err(|e| {
-        eprintln!("banister: {e}");
+    let run_logs = RunLogDir(home.run_logs(cluster));
+    let failed = |why: String| {
+        eprintln!("banister: {why}");
         Outcome::Failed.code()
-    })?;
-    let Some(report) = report else {
+    };
+    let Some(report) = FullReport::open(&run_logs, cluster, &home.backups(cluster)).map_err(failed)? else {
         let name = &cluster.name;
-        let path = run_logs.display();
+        let path = run_logs.0.display();
         print_messages([tr!("no run logs of {name} in {cluster}", name, cluster = path)]);
         return Err(Outcome::Failed.code());
     };
-    let text = match args.output {
-        Output::Json if args.has_old_keys => format!("{:#}", cleaned(old_json(&report))),
-        Output::Json => format!("{:#}", cleaned(serde_json::to_value(&report).unwrap_or_default())),
-        Output::Markdown => report.markdown(),
+    let printed = match args.output {
+        Output::Json => print_json(&Json { report: &report, has_old_keys: args.has_old_keys }),
+        Output::Markdown => report.markdown(|part| {
+            print_lines(part.lines());
+            Ok(())
+        }),
     };
-    print_lines(text.trim_end().lines());
+    printed.map_err(failed)?;
     Ok(Outcome::Done.code())
+}
+
+fn print_json(json: &Json<'_>) -> Result<(), String> {
+    let mut out = BufWriter::new(io::stdout().lock());
+    let printed = serde_json::to_writer_pretty(&mut out, json);
+    // Like all other output, this ignores a closed pipe.
+    let _ = writeln!(out);
+    match printed {
+        Err(error) if !error.is_io() => Err(error.to_string()),
+        _ => Ok(()),
+    }
+}
+
+/// The report as JSON, whose runs are read while it is being written.
+struct Json<'a> {
+    report: &'a FullReport<'a>,
+    has_old_keys: bool,
+}
+
+impl Serialize for Json<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let frame = &self.report.frame;
+        let frame = cleaned(if self.has_old_keys { old_frame(frame) } else { json!(frame) });
+        let mut map = serializer.serialize_map(None)?;
+        for (key, value) in frame.as_object().into_iter().flatten() {
+            if key == "runs" {
+                map.serialize_entry(key, &JsonRuns(self))?;
+            } else {
+                map.serialize_entry(key, value)?;
+            }
+        }
+        map.end()
+    }
+}
+
+struct JsonRuns<'a>(&'a Json<'a>);
+
+impl Serialize for JsonRuns<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut list = serializer.serialize_seq(None)?;
+        let mut written = Ok(());
+        let read = self.0.report.for_each_run(|run| {
+            written = list.serialize_element(&cleaned(if self.0.has_old_keys { old_run(run) } else { json!(run) }));
+            written.as_ref().copied().map_err(ToString::to_string)
+        });
+        written?;
+        read.map_err(S::Error::custom)?;
+        list.end()
+    }
 }

@@ -1,8 +1,10 @@
+use std::path::Path;
+
 use super::*;
 use crate::{
     actions::UndoAction,
     cluster::HostName,
-    engine::{Risk, RunLog},
+    engine::{Risk, RunLog, run_log::Record},
     procedures::RunLogDir,
     remote::Do,
     steps::verify,
@@ -44,13 +46,25 @@ fn the_report_has_every_change_of_its_cluster_and_none_of_another() {
     write(dir.path(), 11, "replace", vec![of("ours", "10.0.0.9"), intent("master.remove@m3")]);
     write(dir.path(), 12, "renew", vec![of("ours", "10.0.0.1"), intent("certs.renew")]);
     write(dir.path(), 13, "elsewhere", vec![of("theirs", "10.9.0.1"), intent("etcd.host@m7")]);
+    write(dir.path(), 14, "replace", vec![of("ours", "10.0.0.9"), intent("etcd.host@m4")]);
     let text = "cluster: c\nmasters: [{name: m1, address: 10.0.0.1}]\n";
     let cluster = crate::cluster::file::parse(text, Path::new("c.yaml"), None).unwrap();
-    let report = report(&RunLogDir(dir.path().into()), &cluster, Path::new("backups")).unwrap().unwrap();
-    let steps: Vec<_> = report.runs.iter().flat_map(|run| &run.steps).map(|step| step.step.as_str()).collect();
-    assert_eq!(steps, ["etcd.host@m2", "master.remove@m3", "certs.renew"]);
-    assert_eq!((report.stamp.as_str(), report.undo.len()), ("renew", 1));
-    let markdown = report.markdown();
+    let run_logs = RunLogDir(dir.path().into());
+    let report = FullReport::open(&run_logs, &cluster, Path::new("backups")).unwrap().unwrap();
+    let mut steps = Vec::new();
+    let listed = report.for_each_run(|run| {
+        steps.extend(run.steps.iter().map(|step| step.step.clone()));
+        Ok(())
+    });
+    listed.unwrap();
+    assert_eq!(steps, ["etcd.host@m2", "master.remove@m3", "certs.renew", "etcd.host@m4"]);
+    assert_eq!((report.frame.stamp.as_str(), report.frame.undo.len()), ("renew", 1));
+    let mut markdown = String::new();
+    let written = report.markdown(|part| {
+        markdown += part;
+        Ok(())
+    });
+    written.unwrap();
     assert!(["`replace`", "### master.remove@m3", "`renew`"].iter().all(|text| markdown.contains(text)), "{markdown}");
 }
 
@@ -58,30 +72,30 @@ fn the_report_has_every_change_of_its_cluster_and_none_of_another() {
 fn a_later_run_hides_nothing_that_can_be_undone() {
     let dir = tempfile::tempdir().unwrap();
     let latest = || {
-        let mut all = read_runs(&RunLogDir(dir.path().into()), Path::new("/root/backup")).unwrap();
+        let mut all = read_runs(&RunLogDir(dir.path().into()), &Cluster::default()).unwrap();
         latest_in(&all).map(|at| all.remove(at))
     };
     assert!(latest().is_none());
     write(dir.path(), 10, "old", vec![intent("etcd.host@m2"), intent("etcd.install@m2")]);
     write(dir.path(), 12, "new", Vec::new());
     let runs = latest().unwrap();
-    assert_eq!((&*runs.backup_name, runs.begun().len()), ("old", 2));
+    assert_eq!((&*runs.backup_name, runs.undoable), ("old", 2));
     write(dir.path(), 13, "newest", vec![intent("backup.files")]);
     assert_eq!(latest().unwrap().backup_name, "old", "a backup is never undone");
-    write(dir.path(), 14, "other", vec![intent("etcd.host@m3")]);
+    write(dir.path(), 14, "old", vec![intent("etcd.join@m2")]);
+    assert_eq!(latest().unwrap().undoable, 3, "a change was continued after other runs");
+    write(dir.path(), 15, "other", vec![intent("etcd.host@m3")]);
     assert_eq!(latest().unwrap().backup_name, "other");
 }
 
 #[test]
 fn masters_that_were_begun_keep_their_directory_until_the_end() {
     let continues = |name: &str, records: Vec<Record>| {
-        let lines = records.into_iter().map(|record| Line { v: 3, at: "t".into(), record }).collect();
+        let dir = tempfile::tempdir().unwrap();
+        write(dir.path(), 10, name, records);
+        let all = read_runs(&RunLogDir(dir.path().into()), &Cluster::default()).unwrap();
         let new = BackupName::parse("banister-20261210T180000Z-add-m2").unwrap();
-        Runs { backup_name: name.into(), identity: None, lines }.is_unfinished(
-            &new,
-            &verify::ABOUT,
-            &Cluster::default(),
-        )
+        all[0].is_unfinished(&new, &verify::ABOUT, &Cluster::default())
     };
     let name = "banister-20261110T180000Z-add-m2";
     assert!(continues(name, vec![intent("etcd.host@m2")]));
