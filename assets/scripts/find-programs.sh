@@ -1,10 +1,11 @@
 # shellcheck shell=sh
-# Prints the package manager, and the path, version and package of each binary in the arguments.
+# Prints the package managers, and the path, version and package of each binary in the arguments.
 have() { command -v "$1" >/dev/null 2>&1; }
 
 package_of() {
   if have rpm && package=$(rpm -qf --qf '%{NAME} %{VERSION}-%{RELEASE}\n' -- "$1" 2>/dev/null); then
     echo "$package" | head -n 1
+    echo format=rpm
     return
   fi
   have dpkg-query || return 0
@@ -18,7 +19,7 @@ package_of() {
 }
 
 for manager in apt-get dnf yum; do
-  if have "$manager"; then echo "manager=$manager"; break; fi
+  if have "$manager"; then echo "manager=$manager"; fi
 done
 for program; do
   path=$(command -v "$program" 2>/dev/null) || continue

@@ -9,5 +9,14 @@ is_installed() {
   esac
 }
 for package; do
-  if is_installed "$package"; then retry_if_locked "$manager" remove -y "$package"; fi
+  is_installed "$package" || continue
+  case $manager in
+    apt-get) retry_if_locked apt-get remove -y "$package" ;;
+    # By default, dnf also removes dependencies that were installed long before this package.
+    *) change_rpms remove --setopt=clean_requirements_on_remove=0 "$package" ;;
+  esac
+  if is_installed "$package"; then
+    echo "$manager did not remove $package" >&2
+    exit 1
+  fi
 done

@@ -33,6 +33,7 @@ mod reader;
 mod renew;
 mod restore;
 mod results;
+mod rpm;
 mod speed;
 mod ssh;
 mod terminal;

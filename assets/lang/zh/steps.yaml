@@ -137,7 +137,7 @@
 "{name} must be preinstalled, but {has}": "要求预先安装 {name}：{has}"
 "{name} does not come from a package on {source}, so the package version is unknown": "{source} 上的 {name} 不属于任何软件包，因此软件包版本未知"
 "set `packages: copy`, or install it by hand and set `packages: preinstalled`": "设置 `packages: copy`，或手工安装并设置 `packages: preinstalled`"
-"no package manager found (apt-get, dnf or yum)": "没有找到软件包管理器（apt-get、dnf 或 yum）"
+"no package manager found for the packages of {source} ({needed})": "未找到能安装 {source} 上软件包的包管理器（{needed}）"
 "{name} is `{version}`, expected `{wanted}`": "{name} 是 `{version}`，应为 `{wanted}`"
 "kubelet is running or enabled, but its files are missing": "kubelet 正在运行或已启用，但缺少它的文件"
 "a new master must run the same versions as the others": "新 master 必须与其他 master 运行相同的版本"

@@ -321,9 +321,9 @@ impl<'a> Comparison<'a> {
         let wanted: Vec<_> = wanted.into_iter().collect();
         let (theirs, ours) =
             tokio::try_join!(self.remote.on(&model.host).programs(&wanted), self.host().programs(&wanted))?;
-        self.manager = ours.manager;
+        self.manager = ours.managers.first().copied();
         for program in theirs.found.iter().filter(|program| ours.get(&program.name).is_none()) {
-            let package = program.package.as_ref().filter(|_| theirs.manager == ours.manager);
+            let package = program.package.as_ref().filter(|_| ours.manager_for(program) == self.manager);
             self.programs.insert(program.name.clone(), package.map_or(&program.name, |(name, _)| name).clone());
         }
         if self.programs.contains_key(name) {

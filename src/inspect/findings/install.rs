@@ -129,8 +129,9 @@ impl<'a> Installer<'a> {
 
     /// Installs the exact package of the existing master, if it has one and both hosts use the same package format.
     fn same_package(&self, unit: &str, theirs: &Programs) -> Option<String> {
-        let (name, version) = theirs.get(if unit == "docker" { "dockerd" } else { unit })?.package.as_ref()?;
-        match (self.system, theirs.manager?) {
+        let runtime = theirs.get(if unit == "docker" { "dockerd" } else { unit })?;
+        let (name, version) = runtime.package.as_ref()?;
+        match (self.system, theirs.manager_for(runtime)?) {
             (System::Apt, Manager::Apt) => {
                 self.install(&format!("--allow-downgrades {}", q(&format!("{name}={version}"))))
             }
@@ -238,7 +239,7 @@ mod tests {
                 package: Some(("containerd.io".into(), "2.2.1-1".into())),
                 ..Program::default()
             };
-            let theirs = Programs { manager: Some(Manager::Apt), found: vec![containerd] };
+            let theirs = Programs { managers: vec![Manager::Apt], found: vec![containerd] };
             let runtime = installer.runtime("containerd", &theirs);
             assert_eq!(runtime.contains("'containerd.io=2.2.1-1'"), system == System::Apt, "{runtime}");
             assert!(runtime.contains("-- usr/bin/containerd |"), "{runtime}");

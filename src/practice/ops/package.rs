@@ -12,7 +12,7 @@ use crate::{
 pub fn find(world: &World, host: &Host, programs: &[String]) -> Done {
     let mut out = String::new();
     let managers = [Manager::Apt, Manager::Dnf, Manager::Yum];
-    if let Some(manager) = managers.iter().find(|m| host.program(m.word()).is_some()) {
+    for manager in managers.iter().filter(|m| host.program(m.word()).is_some()) {
         let _ = writeln!(out, "manager={}", manager.word());
     }
     for program in programs {

@@ -6,7 +6,7 @@ use super::script;
 use crate::remote::clean;
 
 /// A supported package manager.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Manager {
     /// For Debian and Ubuntu.
@@ -51,18 +51,25 @@ pub struct Program {
     pub version: String,
     /// Name and version of its package.
     pub package: Option<(String, String)>,
+    /// Whether that package is an RPM rather than a Debian package.
+    pub is_rpm: bool,
 }
 
 /// Programs and package manager of a host.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Programs {
-    /// `None` if the host has no supported package manager.
-    pub manager: Option<Manager>,
+    /// The supported package managers that the host has, the preferred one first.
+    pub managers: Vec<Manager>,
     /// Installed programs, in the order of the request.
     pub found: Vec<Program>,
 }
 
 impl Programs {
+    /// The package manager of this host that can install the package of a binary from another host.
+    pub fn manager_for(&self, theirs: &Program) -> Option<Manager> {
+        self.managers.iter().copied().find(|manager| theirs.is_rpm == (*manager != Manager::Apt))
+    }
+
     pub fn get(&self, name: &str) -> Option<&Program> {
         self.found.iter().find(|p| p.name == name)
     }
@@ -75,14 +82,17 @@ pub fn find(programs: &[String]) -> String {
 pub fn install(manager: Manager, packages: &[Package]) -> String {
     let (install, separator) = match manager {
         Manager::Apt => (script!("install-deb.sh"), '='),
-        Manager::Dnf | Manager::Yum => (script!("install-rpm.sh").word("manager", manager.word()), '-'),
+        Manager::Dnf | Manager::Yum => (script!("lib/rpm.sh", "install-rpm.sh").word("manager", manager.word()), '-'),
     };
     let pinned = packages.iter().map(|Package { name, version }| format!("{name}{separator}{version}"));
     script!("lib/package-lock.sh").then(install).args(pinned).render()
 }
 
 pub fn remove(manager: Manager, packages: &[String]) -> String {
-    script!("lib/package-lock.sh", "remove-packages.sh").word("manager", manager.word()).args(packages).render()
+    script!("lib/package-lock.sh", "lib/rpm.sh", "remove-packages.sh")
+        .word("manager", manager.word())
+        .args(packages)
+        .render()
 }
 
 /// Whether a package name or version is safe as an argument of the package manager. It comes from another host and is
@@ -99,7 +109,8 @@ pub fn parse_programs(stdout: &str) -> Option<Programs> {
     for (key, value) in stdout.lines().filter_map(|l| l.split_once('=')) {
         let value = clean::line(value);
         match key {
-            "manager" => programs.manager = Manager::from_word(&value),
+            "manager" => programs.managers.extend(Manager::from_word(&value)),
+            "format" => programs.found.last_mut()?.is_rpm = value == "rpm",
             "program" => {
                 let (name, path) = value.split_once(' ')?;
                 programs.found.push(Program { name: name.into(), path: path.into(), ..Program::default() });
@@ -156,6 +167,19 @@ mod tests {
         {
             assert_eq!(package(said), None, "{said}");
         }
+    }
+
+    #[test]
+    fn a_package_needs_a_manager_for_its_format() {
+        let theirs =
+            parse_programs("program=a /a\npackage=a 1-0\nformat=rpm\nprogram=b /b\npackage=b 1\nend=1\n").unwrap();
+        let managers = |output: &str| {
+            let host = parse_programs(output).unwrap();
+            theirs.found.iter().map(|program| host.manager_for(program)).collect::<Vec<_>>()
+        };
+        assert_eq!(managers("manager=apt-get\nend=1\n"), [None, Some(Manager::Apt)]);
+        assert_eq!(managers("manager=dnf\nmanager=yum\nend=1\n"), [Some(Manager::Dnf), None]);
+        assert_eq!(managers("manager=apt-get\nmanager=yum\nend=1\n"), [Some(Manager::Yum), Some(Manager::Apt)]);
     }
 
     #[test]

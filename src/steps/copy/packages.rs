@@ -90,7 +90,13 @@ fn choose_way(
             other_way.into(),
         ),
         (_, Some(package), Some(manager)) => Way::Install(manager, package),
-        (_, Some(_), None) => Way::Not(trs!("no package manager found (apt-get, dnf or yum)").into(), other_way.into()),
+        (_, Some(_), None) => {
+            let needed = if theirs.is_rpm { "dnf, yum" } else { "apt-get" };
+            Way::Not(
+                tr!("no package manager found for the packages of {source} ({needed})", source, needed),
+                other_way.into(),
+            )
+        }
     }
 }
 
@@ -233,7 +239,7 @@ impl StepOn<Node> for Packages {
         let source = &cx.source().name;
         let (theirs, mine) = tokio::try_join!(find_programs(cx, source), find_programs(cx, &node.name))?;
         let loose = find_loose(cx, node, &theirs).await?;
-        let way = |t: &Program| choose_way(cx.cluster.packages, t, mine.get(&t.name), mine.manager, source);
+        let way = |t: &Program| choose_way(cx.cluster.packages, t, mine.get(&t.name), mine.manager_for(t), source);
         let expected = BINARIES.iter().filter_map(|name| theirs.get(name));
         let wrong = expected.filter(|t| mine.get(&t.name).is_none_or(|m| m.version != t.version));
         let wrong = wrong.map(|t| (t.clone(), way(t))).collect();
@@ -280,15 +286,15 @@ impl StepOn<Node> for Packages {
         let host = &node.name;
         let source = &cx.source().name;
         plan.view.notes = seen.notes(source);
-        let installs = seen.wrong.iter().filter_map(|(program, way)| match way {
-            Way::Install(_, package) => Some((program, package)),
-            _ => None,
-        });
-        let brings_kubelet = installs.clone().any(|(program, _)| program.name == KUBELET);
-        let packages: BTreeSet<_> = installs.map(|(_, package)| package.clone()).collect();
-        if let Some(manager) = seen.mine.manager
-            && !packages.is_empty()
-        {
+        let mut installs = BTreeMap::<Manager, BTreeSet<Package>>::new();
+        let mut brings_kubelet = false;
+        for (program, way) in &seen.wrong {
+            if let Way::Install(manager, package) = way {
+                installs.entry(*manager).or_default().insert(package.clone());
+                brings_kubelet |= program.name == KUBELET;
+            }
+        }
+        for (manager, packages) in installs {
             let there = |name: &str| seen.mine.found.iter().any(|p| p.package.as_ref().is_some_and(|(n, _)| n == name));
             let (old, new): (Vec<_>, Vec<_>) = packages.iter().map(|p| p.name.clone()).partition(|n| there(n));
             if !old.is_empty() {
@@ -362,6 +368,7 @@ mod tests {
             real: "/opt/kubelet".into(),
             version: "Kubernetes v1.20.2".into(),
             package: package.map(|p| (p.to_owned(), "1.20.2-0".to_owned())),
+            is_rpm: true,
         }
     }
 
