@@ -20,8 +20,9 @@ for path; do
 done
 cd "$to.partial"
 sha256sum -c --quiet SHA256SUMS
-sync
+sync_tree "$to.partial"
 # This fails if the destination already has content.
 mkdir -p -- "$to"
 rmdir -- "$to"
 mv -- "$to.partial" "$to"
+sync_dirs "${to%/*}/"

@@ -10,3 +10,5 @@ while [ -e "$to" ]; do
   to=$backup.$number
 done
 mv -T -- "$path" "$to"
+# A process that is still stopping can delete files during the sync.
+sync_tree "$to" || :

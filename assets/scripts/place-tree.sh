@@ -10,8 +10,9 @@ keep() {
   if [ "$1" = "$aside" ] && same_disk "$aside" "$kept"; then mv -T -- "$aside" "$kept"; return; fi
   rm -rf -- "$kept.part"
   cp -a -- "$1" "$kept.part" || { rm -rf -- "$kept.part"; exit 1; }
-  sync
+  sync_tree "$kept.part"
   mv -T -- "$kept.part" "$kept"
+  sync_dirs "${kept%/*}"
 }
 
 mkdir -p -- "${kept%/*}"
@@ -24,6 +25,7 @@ if is_mount_point; then
   keep "$tree"
   remove_tree
   cp -a -- "$staged/." "$tree/"
+  sync_tree "$tree"
   rm -rf -- "$staged"
 elif [ -e "$tree" ]; then
   mv -T -- "$tree" "$aside"
@@ -34,4 +36,4 @@ else
   [ -e "$kept" ] || : >"$kept.absent"
   mv -T -- "$staged" "$tree"
 fi
-sync
+sync_dirs "${tree%/*}/" "${kept%/*}"

@@ -17,11 +17,12 @@ fi
 if [ -n "$backup" ] && [ ! -e "$backup" ] && [ ! -e "$backup.absent" ]; then
   mkdir -p -- "$(dirname -- "$backup")"
   if [ -e "$target_name" ]; then
-    cp -a -- "$target_name" "$backup.part" || { rm -f -- "$backup.part"; exit 1; }
+    { cp -a -- "$target_name" "$backup.part" && sync_tree "$backup.part"; } || { rm -f -- "$backup.part"; exit 1; }
     mv -f -- "$backup.part" "$backup"
   else
     : >"$backup.absent"
   fi
+  sync_dirs "${backup%/*}/"
 fi
 
 enter_work_dir
@@ -36,4 +37,4 @@ fi
 echo "$sha256  new" | sha256sum -c --status - || stop 'incomplete content'
 chown -- "$owner" new
 chmod "$mode" new
-sync
+sync_files new

@@ -10,9 +10,10 @@ ln -- "../$target_name" old || :
 mv -fT -- new "../$target_name"
 if [ ! -L old ] && [ old -ef "$mounted" ]; then
   cat text >old
-  sync
+  sync_files old
   mv -fT -- old "../$target_name"
 fi
+sync_dirs ..
 
 workers() { grep -lsx "PPid:.$pid" /proc/[0-9]*/status || :; }
 if [ "../$target_name" -ef "$mounted" ] && grep -qs '^nginx: master' "/proc/$pid/cmdline"; then

@@ -6,7 +6,7 @@ if [ -e "$backup" ]; then
   enter_target_dir
   enter_work_dir
   cp -a -- "$backup" new
-  sync
+  [ -L new ] || sync_files new
   replace_target
   # The next procedure must make a new copy.
   mv -f -- "$backup" "$backup.restored"

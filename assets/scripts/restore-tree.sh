@@ -12,7 +12,7 @@ if [ -e "$kept" ]; then
   else
     mkdir -p -- "$tree"
     cp -a -- "$kept/." "$tree/"
-    sync
+    sync_tree "$tree"
     mv -T -- "$kept" "$kept.part"
   fi
 elif [ -e "$kept.absent" ]; then
@@ -23,5 +23,6 @@ elif [ -e "$aside" ]; then
 else
   echo "$tree was never replaced" >&2
 fi
+sync_tree "$tree"
 rm -rf --one-file-system -- "$staged" "$aside" "$kept.part"
-sync
+sync_dirs "${kept%/*}"

@@ -5,3 +5,5 @@ set -e
 [ -d "$dir" ] || exit 0
 mkdir -p -m 0700 -- "$to"
 find -H "$dir" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv --backup=numbered -t "$to" -- {} +
+# A process that is still stopping can delete files during the sync.
+sync_tree "$to" || :

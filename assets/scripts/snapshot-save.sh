@@ -6,4 +6,4 @@ mkdir -p -- "$(dirname -- "$snapshot")"
 rm -f -- "$snapshot.part"
 ETCDCTL_API=3 "$bin/etcdctl" --endpoints="$endpoint" --cacert="$ca" --cert="$cert" --key="$key" snapshot save "$snapshot" >&2
 chmod 0600 -- "$snapshot"
-sync
+sync_tree "$snapshot"

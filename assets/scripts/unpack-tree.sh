@@ -7,5 +7,5 @@ mkdir -p -- "${staged%/*}"
 mkdir -m 0700 -- "$staged"
 trap 'rm -rf -- "$staged"' EXIT
 tar_with_xattrs --same-owner -xpf - -C "$staged"
-sync
+sync_tree "$staged"
 trap - EXIT

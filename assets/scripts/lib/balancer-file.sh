@@ -5,16 +5,17 @@
 # gets the new text while the path points to a different one, and then gets its name back.
 place() {
   cp -a -- "$1" text
-  sync text
+  sync_files text
   if [ -z "$unit" ] && [ -n "$pid" ]; then
     ln -- "../$target_name" mounted
     mv -fT -- text "../$target_name"
     cat -- "$1" >mounted
-    sync mounted
+    sync_files mounted
     mv -fT -- mounted "../$target_name"
   else
     mv -fT -- text "../$target_name"
   fi
+  sync_dirs ..
 }
 
 # Fails if a pod would read its old file again.

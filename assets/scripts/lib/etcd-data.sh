@@ -7,6 +7,7 @@ move_data_to() {
     mkdir -p -m 0700 -- "$1"
     mv -T --backup=numbered -- "$wal" "$1/wal"
   fi
+  sync_tree "$1"
 }
 
 use_data_from() {
@@ -15,5 +16,6 @@ use_data_from() {
     restorecon -R -- "$wal" 2>/dev/null || :
   fi
   [ ! -e "$1" ] || mv -T -- "$1" "$member"
-  sync
+  sync_tree "$member"
+  [ -z "$wal" ] || sync_tree "$wal"
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-# Replaces the file $target from a work directory that root owns. Needs lib/paths.sh.
+# Replaces the file $target from a work directory that root owns. Needs lib/paths.sh and lib/sync.sh.
 
 # Changes to the directory of the real file, and sets $target_name to its name there.
 enter_target_dir() {
@@ -20,6 +20,11 @@ enter_work_dir() {
 
 # Replaces the target with the file "new". On a host that is a container, /etc/hosts is a mount, which a rename cannot replace.
 replace_target() {
-  if [ "$target" = /etc/hosts ] && grep -q " $resolved " /proc/self/mounts; then cat new >"../$target_name"
-  else mv -fT -- new "../$target_name"; fi
+  if [ "$target" = /etc/hosts ] && grep -q " $resolved " /proc/self/mounts; then
+    cat new >"../$target_name"
+    sync_files "../$target_name"
+  else
+    mv -fT -- new "../$target_name"
+    sync_dirs ..
+  fi
 }

@@ -9,7 +9,7 @@ use crate::remote::op::{FileWrite, Owner};
 
 /// The start of a script that replaces this file.
 pub(super) fn target(path: &Path) -> Script {
-    script!("lib/paths.sh", "lib/target.sh").path("target", path)
+    script!("lib/paths.sh", "lib/sync.sh", "lib/target.sh").path("target", path)
 }
 
 pub fn make_dir(path: &Path, mode: u32, owner: &Owner) -> String {
@@ -29,7 +29,7 @@ pub fn write_file(path: &Path, mode: u32, owner: &Owner, sha256: &str, backup: O
 }
 
 pub fn write_files(files: &[FileWrite]) -> String {
-    let one = script!("lib/paths.sh", "lib/target.sh", "receive-file.sh", "write-file.sh").render();
+    let one = script!("lib/paths.sh", "lib/sync.sh", "lib/target.sh", "receive-file.sh", "write-file.sh").render();
     let rows = files.iter().zip(1_u32..).map(|(FileWrite { path, content, mode, owner, backup }, line)| {
         [
             line.to_string(),
@@ -64,7 +64,11 @@ pub(super) fn restore_from(backup: &Path, code_if_missing: u32) -> Script {
 }
 
 pub fn backup_trees(from: &[PathBuf], except: &Path, to: &Path) -> String {
-    script!("lib/paths.sh", "backup-trees.sh").args(as_words(from)).path("except", except).path("to", to).render()
+    script!("lib/paths.sh", "lib/sync.sh", "backup-trees.sh")
+        .args(as_words(from))
+        .path("except", except)
+        .path("to", to)
+        .render()
 }
 
 #[cfg(test)]

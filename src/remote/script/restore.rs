@@ -107,7 +107,7 @@ fn octal(bytes: &[u8]) -> String {
 }
 
 fn places(data: &Path, wal: Option<&Path>, kept: &Path) -> Script {
-    script!("lib/etcd-data.sh")
+    script!("lib/sync.sh", "lib/etcd-data.sh")
         .path("member", &data.join("member"))
         .optional("wal", wal.map(Path::display))
         .path("staged", &staged(data))

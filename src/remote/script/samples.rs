@@ -303,6 +303,10 @@ fn the_script_of_every_operation_is_valid_shell() {
             if seen.insert((name, script.clone())) {
                 check(&format!("{name}-{index}"), &script);
                 check_syntax(name, &short.join("\n"));
+                let mut commands = script.split(['\n', ';', '&', '|']).map(str::trim);
+                assert!(commands.all(|command| command != "sync"), "{name} waits for unrelated file systems");
+                let syncs = ["sync_files ", "sync_dirs ", "sync_tree "].iter().any(|call| script.contains(call));
+                assert!(!syncs || script.contains("sync_files()"), "{name} lacks lib/sync.sh");
             }
         }
     }

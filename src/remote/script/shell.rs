@@ -258,14 +258,14 @@ fn set_aside(dir: &Path, to: &Path) -> String {
     if !deep_enough(dir) || !deep_enough(to) {
         return refuse(dir);
     }
-    script!("set-aside.sh").path("dir", dir).path("to", to).render()
+    script!("lib/sync.sh", "set-aside.sh").path("dir", dir).path("to", to).render()
 }
 
 fn move_to_backup(path: &Path, backup: &Path) -> String {
     if !deep_enough(path) || !deep_enough(backup) {
         return refuse(path);
     }
-    script!("move-to-backup.sh")
+    script!("lib/sync.sh", "move-to-backup.sh")
         .path("path", path)
         .path("backup", backup)
         .optional("backup_dir", backup.parent().map(Path::display))
@@ -273,7 +273,7 @@ fn move_to_backup(path: &Path, backup: &Path) -> String {
 }
 
 fn snapshot_save(access: &EtcdctlAccess, path: &Path) -> String {
-    script!("snapshot-save.sh")
+    script!("lib/sync.sh", "snapshot-save.sh")
         .path("snapshot", path)
         .path("bin", &access.bin)
         .word("endpoint", &access.endpoint)

@@ -54,7 +54,7 @@ pub fn unpack(root: &Path) -> String {
     if !deep_enough(root) {
         return refuse(root);
     }
-    script!("lib/tar.sh", "unpack-tree.sh").path("staged", &staging(root)).render()
+    script!("lib/tar.sh", "lib/sync.sh", "unpack-tree.sh").path("staged", &staging(root)).render()
 }
 
 pub fn list(dir: &Path, except: &[PathBuf]) -> String {
@@ -73,7 +73,7 @@ fn swap(root: &Path, kept: &Path, body: Script) -> String {
     if !deep_enough(root) || !deep_enough(kept) {
         return refuse(root);
     }
-    script!("lib/paths.sh", "lib/tree.sh")
+    script!("lib/paths.sh", "lib/sync.sh", "lib/tree.sh")
         .then(body)
         .path("tree", root)
         .path("staged", &staging(root))

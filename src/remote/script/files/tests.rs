@@ -279,3 +279,28 @@ fn an_owner_can_have_spaces_or_no_name() {
         assert!(listed.lines().any(|line| line.contains(&fields) && line.ends_with(" ./a b")), "{listed}");
     }
 }
+
+/// Writes a file with a rollback copy on a host whose `sync --help` prints this text. Returns what was flushed.
+fn flushed_by_a_write(help: &str) -> String {
+    let place = Place::new();
+    let log = place.path("flushed");
+    place.program("sync", &format!("[ \"$1\" != --help ] || exec echo '{help}'\necho sync \"$@\" >>{}", log.display()));
+    let dd = "command -p dd \"$@\" || exit\nfile=$(readlink /proc/$$/fd/1)";
+    place.program("dd", &format!("{dd}\necho dd \"$file\" >>{}", log.display()));
+    let target = place.put("etc/file", "old", 0o644);
+    let backup = place.path("backup/file");
+    let search = format!("PATH={}:$PATH", place.path("").display());
+    let out = run_with(&search, write(&target, 0o644, me(), Some(backup.clone())));
+    assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
+    assert_eq!([text(&target), text(&backup)], ["new", "old"]);
+    text(&log)
+}
+
+#[test]
+fn a_write_flushes_only_its_own_files_even_if_sync_ignores_arguments() {
+    for (help, command) in [("-f, --file-system", "sync -- "), ("Usage: sync [OPTION]", "dd /")] {
+        let flushed = flushed_by_a_write(help);
+        assert!(flushed.lines().all(|line| line.starts_with(command)), "{flushed}");
+        assert!(flushed.contains("backup/file.part\n") && flushed.contains("new\n"), "{flushed}");
+    }
+}
