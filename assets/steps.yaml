@@ -6055,6 +6055,55 @@ change.verify:
       until: 无需回滚
       cost: 无
 
+change.inherit:
+  expected_seconds: 1
+  en:
+    title: Copy the history to {host}
+    what: >-
+      Copies the record of the cluster's former CAs and addresses to the new master. It contains no secrets.
+    why: >-
+      A restore needs this record to recognize a backup from before a CA rotation or an address change, even after all
+      masters have been replaced.
+    runbook: >-
+      The runbook has no such step.
+    verify: The record matches that of an existing master.
+    undo:
+      short: removes or restores the record
+      until: the host becomes a master
+      cost: removes or restores the record
+  zh:
+    title: 向 {host} 复制历史记录
+    what: >-
+      把集群以前的 CA 和地址的记录复制到新 master。记录中不含机密。
+    why: >-
+      即使所有 master 都已替换，恢复时也要靠这份记录识别 CA 轮换或地址变更之前的备份。
+    runbook: >-
+      手册没有这一步。
+    verify: 记录与现有 master 上的一致。
+    undo:
+      short: 删除或恢复该记录
+      until: 该主机成为 master 之前
+      cost: 删除或恢复该记录
+  questions:
+    change-inherit:
+      answer: fixed
+      en:
+        ask: Why does a new master get a record of the former CAs?
+        choices:
+          - To recognize older backups
+          - To keep trusting old certificates
+          - To sign with the old keys
+        why: >-
+          A backup from before a rotation has different CAs, so it would seem to belong to a different cluster.
+      zh:
+        ask: 新 master 为什么需要旧 CA 的记录？
+        choices:
+          - 用于识别较早的备份
+          - 用于继续信任旧证书
+          - 用于以旧密钥签名
+        why: >-
+          轮换之前的备份使用不同的 CA，没有记录就会被当成其他集群的备份。
+
 change.finish:
   expected_seconds: 3
   en:

@@ -107,6 +107,7 @@ const KINDS: &[Kind] = &[
     reversed(&etcd::test_tls::ABOUT, Phase::ETCD),
     reversed(&host::accounts::ABOUT, Phase::ETCD),
     reversed(&host::inputs::ABOUT, Phase::ETCD),
+    reversed(&transition::inherit::ABOUT, Phase::ETCD),
     reversed(&host::lookups::ABOUT, Phase::ETCD),
     reversed(&host::names::ABOUT, Phase::KUBERNETES),
     reversed(&host::names::LATE, Phase::WORKERS),

@@ -16,6 +16,7 @@ use crate::{
         control_plane, copy, etcd, host,
         kubeadm::{self, endpoint::same_address},
         node,
+        transition::inherit::InheritRecord,
     },
 };
 
@@ -37,6 +38,9 @@ pub(super) fn meet_prerequisites(cx: &Ctx, steps: &mut Steps) {
         }
         if let Some(pull) = kubeadm::images::PullImages::of(cx, node) {
             steps.on_host(node, pull);
+        }
+        if let Some(inherit) = InheritRecord::of(cx) {
+            steps.on_host(node, inherit);
         }
     }
     for (node, _) in hosts.filter(|(_, lacking)| lacking.has_extras) {

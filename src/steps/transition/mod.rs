@@ -3,6 +3,7 @@
 
 mod draft;
 pub mod files;
+pub mod inherit;
 mod leaves;
 mod leftovers;
 mod model;

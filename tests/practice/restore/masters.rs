@@ -5,8 +5,9 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 use banister::{
     cluster::{ApiEndpoint, Node, Role},
     engine::{Outcome, Pace, questions::Style},
+    inspect::transition::Record,
     practice::{Fault, Scenario},
-    procedures::{BackUp, Masters, Rebuild, Task},
+    procedures::{BackUp, Masters, Rebuild, Rotate, Task},
 };
 use serde_json::json;
 
@@ -196,4 +197,19 @@ async fn a_master_is_rebuilt_at_its_old_address_under_a_new_name() {
     Box::pin(story.outage.run(Task::whole(rebuild))).await.ends(Outcome::Done);
     story.restore().await;
     story.assert_masters(&["master04"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_master_alone_recognizes_a_backup_from_before_a_rotation() {
+    let mut story = Story::after_backup("kubeadm").await;
+    story.outage.has_referee = false;
+    Box::pin(story.outage.run_all(Rotate::default())).await.ends(Outcome::Done);
+    story.replace_first().await;
+    story.tidy_file();
+    for master in ["master02", "master03"] {
+        story.outage.desk.host(master, |host| host.files.remove(Record::PATH.as_ref())).unwrap();
+    }
+    story.outage.has_referee = false;
+    Box::pin(story.outage.run_all(overwriting(from(&story.backup)))).await.ends(Outcome::Done);
+    story.assert_masters(&CURRENT);
 }
