@@ -246,8 +246,11 @@ impl PerHost for RestartIdle {
     fn shown(batch: &[Self]) -> Shown {
         let commands: Vec<_> = batch.iter().map(|Self(one)| format!("{}  # {}", one.op.script(), one.host)).collect();
         let name = batch.first().map_or("", |Self(one)| one.program.name());
-        let title =
-            tr!("restart {name} on {n} hosts in parallel, because it cannot reach the API", name, n = batch.len());
+        let title = tr!(
+            "restart {name} on {n} host, because it cannot reach the API"
+                | "restart {name} on {n} hosts in parallel, because it cannot reach the API" % batch.len(),
+            name
+        );
         Shown {
             host: None,
             title,
