@@ -14,7 +14,24 @@ use crate::{
 #[test]
 #[ignore = "a benchmark; tests/lab/run --all-faults"]
 fn three_masters_become_five() {
-    let lab = Lab::kubernetes(3, 2, 2);
+    compare(|| Lab::kubernetes(3, 2, 2));
+}
+
+/// In both benchmarks, Docker is stopped on the new hosts. Here, kubelet must also confirm the end of each Calico pod.
+#[test]
+#[ignore = "a benchmark; tests/lab/run --all-faults"]
+fn the_same_with_the_default_grace_period() {
+    compare(|| {
+        let lab = Lab::kubernetes(3, 2, 2);
+        let patch = r#"{"spec": {"template": {"spec": {"terminationGracePeriodSeconds": 30}}}}"#;
+        lab.lab(["kubectl", "-n", "kube-system", "patch", "daemonset/calico-node", "-p", patch]);
+        lab.lab(["kubectl", "-n", "kube-system", "rollout", "status", "daemonset/calico-node", "--timeout=5m"]);
+        lab
+    });
+}
+
+fn compare(create: fn() -> Lab) {
+    let lab = create();
     let writer = Writer::start(&lab);
     let mut etcd_added = None;
     let mut calico = Duration::ZERO;
@@ -34,7 +51,7 @@ fn three_masters_become_five() {
     lab.check(5);
     drop(lab);
 
-    let lab = Lab::kubernetes(3, 2, 2);
+    let lab = create();
     let script = bar::runbook(&lab);
     lab.check(5);
     script.report("runbook's script, all chapters");

@@ -11,7 +11,7 @@ const ROUNDS: usize = 5;
 #[ignore = "a benchmark; tests/lab/run --all-faults"]
 fn a_dead_master_is_replaced() {
     let (ours, theirs) = (0..ROUNDS).map(|_| (after_the_death(by_banister), after_the_death(by_hand))).unzip();
-    report("replacement, median", median(ours), median(theirs), 0.5);
+    report("replacement, median", median(ours), median(theirs), 0.9);
 }
 
 /// The name of the endpoint leads to a living master before the time begins, as with a load balancer.
