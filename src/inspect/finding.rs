@@ -101,6 +101,11 @@ impl Finding {
         }
     }
 
+    /// Whether the operator sees it without asking for all findings.
+    pub fn is_prominent(&self) -> bool {
+        self.severity > Severity::Info || self.code == Code::VersionUntested
+    }
+
     pub fn is_repairable(&self) -> bool {
         self.fix_by_hand.is_some()
     }

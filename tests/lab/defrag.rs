@@ -65,10 +65,20 @@ fn with_etcd_3_4() {
     repairs_a_full_etcd(&Lab::fresh(&["--etcd", "3.4.23", "--bare", "0", "--workers", "0"]), &Desk::new());
 }
 
+fn on_kubeadm(version: &str) {
+    let lab = Lab::fresh(&["--kubeadm", "--kubernetes", version, "--bare", "0", "--workers", "0"]);
+    repairs_a_full_etcd(&lab, &Desk::new());
+    assert!(lab.lab(["kubectl", "create", "configmap", "after-defrag"]).contains("created"));
+}
+
 #[test]
 #[ignore = "another cluster; tests/lab/run --all-faults runs it"]
 fn with_kubeadm() {
-    let lab = Lab::fresh(&["--kubeadm", "--bare", "0", "--workers", "0"]);
-    repairs_a_full_etcd(&lab, &Desk::new());
-    assert!(lab.lab(["kubectl", "create", "configmap", "after-defrag"]).contains("created"));
+    on_kubeadm("1.36");
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults runs it"]
+fn with_etcd_3_7() {
+    on_kubeadm("1.37");
 }

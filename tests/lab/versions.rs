@@ -116,3 +116,9 @@ fn kubeadm_1_34() {
 fn kubeadm_1_36() {
     story("1.36");
 }
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn kubeadm_1_37() {
+    story("1.37");
+}

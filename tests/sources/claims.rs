@@ -12,6 +12,8 @@ struct Proof {
 
 /// A cell with several proofs needs all of them.
 const PROOFS: &[Proof] = &[
+    Proof { row: "kubeadm 1.37", actions: "check renew add replace remove", test: "versions::kubeadm_1_37" },
+    Proof { row: "kubeadm 1.37", actions: "restore", test: "identity::stories::a_single_master_of_1_37" },
     Proof {
         row: "kubeadm 1.36, etcd 3.6",
         actions: "check renew add replace remove restore",

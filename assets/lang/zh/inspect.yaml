@@ -1019,3 +1019,6 @@
 "extend the CAs": "延长 CA 有效期"
 "more than {most} files match; move unused files to a different directory": "匹配的文件超过 {most} 个；移走集群不使用的文件"
 "the search for certificates": "搜索证书"
+"{name} {version} is newer than {tested}, the latest version that banister was tested with": "{name} {version} 高于 banister 测试过的最新版本 {tested}"
+"banister continues, and still verifies each step, but flags or files may have changed in this version.": "banister 会继续执行并验证每一步，但该版本的参数或文件可能已有变化。"
+"Take a backup and review the plan before you approve a change, or upgrade banister.": "批准变更前先备份并审阅计划，或升级 banister。"

@@ -4,7 +4,7 @@ use std::{cell::RefCell, cmp::Reverse, collections::HashMap};
 
 use super::{
     Code, View, balancers, causes, certs, clients, database, endpoint, etcd, exposure, hosts, identity, joining,
-    layout, members, mistakes, moved, nodes, outages, parity, unreachable,
+    layout, members, mistakes, moved, nodes, outages, parity, unreachable, versions,
 };
 use super::{effects::put_causes_first, files, surroundings};
 use crate::{
@@ -59,6 +59,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     database::check(&view, observed);
     mistakes::check(&view);
     nodes::check(&view);
+    versions::check(&view);
     balancers::check(&view, &observed.balancers);
     endpoint::check(&view, observed);
     clients::check(&view, &observed.endpoints);

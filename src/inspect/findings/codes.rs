@@ -128,6 +128,7 @@ codes! {
     EtcdHashesDiffer = "etcd.hashes-differ",
     EtcdHashesUnknown = "etcd.hashes-unknown",
     EtcdUpgradePath = "etcd.upgrade-path",
+    VersionUntested = "cluster.version-untested",
     EtcdListsDiffer = "etcd.lists-differ",
     EtcdVersionsDiffer = "etcd.versions-differ",
     EtcdForgetsPromotion = "etcd.forgets-promotion",

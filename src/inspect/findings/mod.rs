@@ -35,6 +35,7 @@ mod parity;
 mod surroundings;
 mod transitions;
 mod unreachable;
+mod versions;
 mod view;
 
 pub use all::findings;

@@ -76,7 +76,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     if model.holds_back() {
         lines.prose(trs!("Drill: the findings are hidden. Find the fault on the other pages."), Tone::Strong);
     }
-    let problems: Vec<_> = findings.iter().copied().filter(|finding| finding.severity > Severity::Info).collect();
+    let problems: Vec<_> = findings.iter().copied().filter(|finding| finding.is_prominent()).collect();
     add_problems(model, &problems, rows, lines);
     if lines.all.len() < rows {
         lines.separate();

@@ -59,7 +59,7 @@ pub fn preflight(observed: &Observed, detail: Detail) -> Vec<String> {
 
 /// Notes describe the cluster in general, except those that say which data a restore uses.
 fn concerns_a_run(finding: &Finding) -> bool {
-    finding.severity > Severity::Info || finding.code.word().starts_with("restore.")
+    finding.is_prominent() || finding.code.word().starts_with("restore.")
 }
 
 fn describe_host(host: &HostObserved) -> String {

@@ -24,7 +24,9 @@ const KUBELETS_WORK: &str = r#"nodes=$(k get nodes -o 'jsonpath={.items[*].metad
 for node in $nodes; do
   renewed=$(k -n kube-node-lease get lease $node -o 'jsonpath={.spec.renewTime}')
   [ $(date +%s --date "$renewed") -gt $since ] || { echo "the Lease of $node is from $renewed" >&2; false; }
-  k get --raw /api/v1/nodes/$node/proxy/healthz
+  # An apiserver does not proxy to its own node if /etc/hosts maps that name to a loopback address.
+  health=/api/v1/nodes/$node/proxy/healthz
+  k get --raw $health || k --server https://$last:6443 get --raw $health
 done"#;
 
 pub fn a_backup_is_taken(story: &Story) {
@@ -50,7 +52,8 @@ pub fn all_hosts_reboot(story: &Story) {
     lab.lab(["reboot", "--all"]);
     let since = Timestamp::now().as_second();
     story.kubectl("k get --raw /readyz");
-    story.kubectl(&format!("since={since}\n{KUBELETS_WORK}"));
+    let last = lab.masters.last().expect("a master").address;
+    story.kubectl(&format!("since={since} last={last}\n{KUBELETS_WORK}"));
     story.assert_healthy();
     assert_a_pod_starts(lab, &lab.masters[0]);
     if !lab.has_runbook_layout() {

@@ -50,11 +50,21 @@ fn moves_on_kubeadm() {
     tell(&["--kubeadm", "--endpoint-address", "--bare", "1"], &[SAN, MOVE_BY_ADDRESS, MOVE_ALL, REBOOT, JOIN]);
 }
 
+fn tell_on_a_single_master(version: &str) {
+    let all = [SAN, SAN_REMOVE, BACKUP, EXTEND_UNDO, EXPIRED, MOVE, ROTATE, RESTORE, REBOOT, JOIN];
+    tell(&["--kubeadm", "--kubernetes", version, "--masters", "1", "--bare", "1"], &all);
+}
+
 #[test]
 #[ignore = "another cluster; tests/lab/run --all-faults"]
 fn a_single_kubeadm_master() {
-    let all = [SAN, SAN_REMOVE, BACKUP, EXTEND_UNDO, EXPIRED, MOVE, ROTATE, RESTORE, REBOOT, JOIN];
-    tell(&["--kubeadm", "--masters", "1", "--bare", "1"], &all);
+    tell_on_a_single_master("1.36");
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn a_single_master_of_1_37() {
+    tell_on_a_single_master("1.37");
 }
 
 #[test]

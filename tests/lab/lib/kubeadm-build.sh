@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # used by the files beside this one
-# The programs of kubeadm clusters. The newest version is built from Go modules, the others come from conda-forge.
+# The programs of kubeadm clusters. Kubernetes 1.36 and newer are built from Go modules; older versions come from conda-forge.
 
 KUBEADM_VERSION=1.36.3
 KUBEADM_ETCD=3.6.15
@@ -16,7 +16,8 @@ kubeadm_release() {
     1.33) echo 1.33.4 3.5.16 ;;
     1.34) echo 1.34.3 "$KUBEADM_ETCD" ;;
     "${KUBEADM_VERSION%.*}") echo "$KUBEADM_VERSION" "$KUBEADM_ETCD" ;;
-    *) die "Kubernetes $1 is not available: use 1.20, 1.24, 1.29, 1.33, 1.34 or ${KUBEADM_VERSION%.*}" ;;
+    1.37) echo 1.37.3 3.7.5 ;;
+    *) die "Kubernetes $1 is not available: use 1.20, 1.24, 1.29, 1.33, 1.34, ${KUBEADM_VERSION%.*} or 1.37" ;;
   esac
 }
 
@@ -31,7 +32,12 @@ kubeadm_programs() {
   local release
   release=$(kubeadm_release "$1") || exit
   read -r LAB_KUBE_VERSION LAB_ETCD_VERSION <<<"$release"
-  go_programs
+  if since 37; then
+    go_programs "kubeadm-$1-bin" "$LAB_KUBE_VERSION" "$LAB_ETCD_VERSION"
+    LAB_KUBE_BIN=$KUBEADM_GO_BIN LAB_ETCD_BIN=$KUBEADM_GO_BIN
+    return
+  fi
+  go_programs kubeadm-bin "$KUBEADM_VERSION" "$KUBEADM_ETCD"
   LAB_KUBE_BIN=$KUBEADM_GO_BIN LAB_ETCD_BIN=$KUBEADM_GO_BIN
   if [[ $LAB_KUBE_VERSION != "$KUBEADM_VERSION" ]]; then
     LAB_KUBE_BIN=$LAB_CACHE/kubernetes-$LAB_KUBE_VERSION
@@ -56,23 +62,24 @@ go_directory() {
   die "no Go 1.21 or newer on the path or in /usr/local/go: install Go 1.26 to build Kubernetes $KUBEADM_VERSION"
 }
 
-# Sets KUBEADM_GO_BIN. After a failure, the next try continues with what was downloaded and compiled.
+# go_programs NAME KUBERNETES ETCD: sets KUBEADM_GO_BIN, a directory in the cache whose name starts with NAME.
+# After a failure, the next try continues with what was downloaded and compiled.
 go_programs() {
-  local versions=("$KUBEADM_VERSION" "$KUBEADM_ETCD" "$KUBEADM_CONTAINERD" "$KUBEADM_CRI_TOOLS")
+  local name=$1 versions=("$2" "$3" "$KUBEADM_CONTAINERD" "$KUBEADM_CRI_TOOLS")
   local work=$LAB_CACHE/kubeadm-build go
-  KUBEADM_GO_BIN=$LAB_CACHE/kubeadm-bin-$({
+  KUBEADM_GO_BIN=$LAB_CACHE/$name-$({
     echo "${versions[@]}"
     cat "$LAB_HOME/go-build.sh" "$LAB_HOME/pause.c"
   } | hash_of)
   [[ ! -d $KUBEADM_GO_BIN ]] || return 0
   go=$(go_directory) || exit
   command -v gcc >/dev/null || apt_install gcc libc6-dev
-  say "building Kubernetes $KUBEADM_VERSION, etcd $KUBEADM_ETCD and containerd $KUBEADM_CONTAINERD (11 minutes, once)"
+  say "building Kubernetes $2, etcd $3 and containerd $KUBEADM_CONTAINERD (11 minutes, once)"
   mkdir -p "$work"
   (cd "$work" && PATH=$go:$PATH nice -n 10 "$LAB_HOME/go-build.sh" "${versions[@]}") >"$work/log" 2>&1 ||
     { tail -n 30 "$work/log" >&2; die "building Kubernetes failed; the log is $work/log"; }
   build_pause "$work/bin"
   mv "$work/bin" "$KUBEADM_GO_BIN"
   rm -rf "$work"
-  drop_older kubeadm-bin "${KUBEADM_GO_BIN##*/}"
+  drop_older "$name" "${KUBEADM_GO_BIN##*/}"
 }

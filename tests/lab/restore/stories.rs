@@ -110,6 +110,7 @@ stories! {
     kubeadm_with_etcd_3_4: ["--kubeadm", "--kubernetes", "1.20"],
     kubeadm_with_etcd_3_5: ["--kubeadm", "--kubernetes", "1.24"],
     kubeadm_with_etcd_3_6: ["--kubeadm", "--production"],
+    kubeadm_with_etcd_3_7: ["--kubeadm", "--kubernetes", "1.37"],
     hand_built_with_etcd_3_4: ["--kube"],
     hand_built_with_etcd_3_5: ["--kube", "--etcd", "3.5.16"],
     hand_built_with_etcd_3_6: ["--units"],
