@@ -1,10 +1,14 @@
 use std::path::Path;
 
-use super::*;
+use super::{
+    FullReport,
+    runs::{latest_in, read_runs},
+};
 use crate::{
     actions::UndoAction,
-    cluster::HostName,
+    cluster::{BackupName, Cluster, HostName},
     engine::{Risk, RunLog, run_log::Record},
+    guard::Identity,
     procedures::RunLogDir,
     remote::Do,
     steps::verify,

@@ -1,0 +1,81 @@
+//! Tells the runs on the live cluster from those on another one with the same name.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use futures::future::join_all;
+
+use super::runs::{Runs, latest_in, read_runs};
+use crate::{
+    cluster::{BackupName, Cluster},
+    engine::About,
+    guard::Identity,
+    procedures::RunLogs,
+    remote::Reader,
+};
+
+/// The runs under the name of a cluster, sorted by the live cluster: two clusters can have the same name.
+pub struct History {
+    cluster: Arc<Cluster>,
+    own: Vec<Runs>,
+    foreign: Vec<ForeignRuns>,
+}
+
+/// Runs on another cluster.
+pub(in crate::procedures) struct ForeignRuns {
+    pub runs: Runs,
+    /// How that cluster differs.
+    pub why: String,
+}
+
+impl History {
+    pub(in crate::procedures) async fn read(
+        run_logs: &dyn RunLogs,
+        cluster: &Arc<Cluster>,
+        now: &Identity,
+        remote: &Reader,
+    ) -> Result<Self, String> {
+        let all = read_runs(run_logs, cluster)?;
+        let mut backups = BTreeSet::new();
+        if all.iter().any(|runs| runs.identity.is_none() && runs.has_changes()) {
+            let reads = cluster.masters.target().map(|master| remote.on(&master.name).names(&cluster.backup_dir));
+            backups.extend(join_all(reads).await.into_iter().flatten().flatten());
+        }
+        let mut history = Self { cluster: cluster.clone(), own: Vec::new(), foreign: Vec::new() };
+        for runs in all {
+            match runs.difference(now, &backups) {
+                None => history.own.push(runs),
+                Some(why) => history.foreign.push(ForeignRuns { runs, why }),
+            }
+        }
+        Ok(history)
+    }
+
+    /// The runs that an undo reverses.
+    pub(in crate::procedures) fn latest(&self) -> Option<&Runs> {
+        latest_in(&self.own).map(|at| &self.own[at])
+    }
+
+    /// The latest runs, if they have begun the same work as `new` and have not reached the `last` step.
+    pub(in crate::procedures) fn unfinished(&self, new: &BackupName, last: &About) -> Option<&Runs> {
+        self.latest().filter(|runs| runs.is_unfinished(new, last, &self.cluster))
+    }
+
+    /// The last runs, with or without steps to undo, if they have recently begun the same work as `new` and have ended early.
+    pub(in crate::procedures) fn just_stopped(&self, new: &BackupName) -> Option<&Runs> {
+        let runs = self.own.last()?;
+        let name = BackupName::parse(&runs.backup_name)?;
+        (name.has_same_work(new) && name.is_recent(new.at) && !runs.is_complete).then_some(runs)
+    }
+
+    /// The runs that the operator wants to undo if this cluster was never changed from here.
+    pub(in crate::procedures) fn mistaken(&self) -> Option<&ForeignRuns> {
+        if self.own.iter().any(|runs| runs.has_approval) {
+            return None;
+        }
+        self.foreign.iter().rfind(|foreign| foreign.runs.undoable > 0)
+    }
+
+    pub(in crate::procedures) fn with_backup(&self, name: &str) -> Option<&Runs> {
+        self.own.iter().find(|runs| runs.backup_name == name)
+    }
+}

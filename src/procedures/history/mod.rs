@@ -1,0 +1,16 @@
+//! What the run logs tell about earlier runs: which one to continue, and what an undo reverses.
+
+mod live;
+mod report;
+mod runs;
+mod summary;
+#[cfg(test)]
+mod tests;
+mod undoable;
+
+pub use live::History;
+pub use report::FullReport;
+pub(super) use runs::Continued;
+pub use runs::Runs;
+pub use summary::{Stopped, Summary, cluster_file, summary};
+pub use undoable::begun;

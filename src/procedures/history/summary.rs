@@ -1,0 +1,50 @@
+//! What the screens show about earlier runs, without reading the cluster.
+
+use std::path::PathBuf;
+
+use super::runs::{ActivityKind, Runs, latest_in, read_runs, split_by_file};
+use crate::{
+    cluster::Cluster,
+    procedures::{Goal, RunLogs, Undo},
+};
+
+/// The cluster file that the latest run has used.
+pub fn cluster_file(run_logs: &dyn RunLogs) -> Option<PathBuf> {
+    let all = read_runs(run_logs, &Cluster::default()).ok()?;
+    Some(all[latest_in(&all)?].logs.first()?.cluster_file.clone())
+}
+
+/// Whether there is something to undo or to continue.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Summary {
+    /// Number of steps that an undo reverses.
+    pub undoable: usize,
+    pub stopped: Option<Stopped>,
+}
+
+/// The last run, which has ended early.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Stopped {
+    pub goal: Goal,
+    /// Number of its finished steps.
+    pub done: usize,
+}
+
+pub fn summary(run_logs: &dyn RunLogs, cluster: &Cluster) -> Summary {
+    let (own, others) = split_by_file(read_runs(run_logs, cluster).unwrap_or_default(), cluster);
+    // The file can have other addresses by now. Only the live cluster tells whose run logs these are.
+    let all = if own.is_empty() { others } else { own };
+    let undoable = all.iter().rfind(|runs| runs.has_changes()).map_or(0, |runs| runs.undoable);
+    Summary { undoable, stopped: find_stopped(&all) }
+}
+
+fn find_stopped(all: &[Runs]) -> Option<Stopped> {
+    let (runs, last) =
+        all.iter().filter_map(|runs| Some((runs, runs.last_activity?))).max_by_key(|(_, last)| last.at)?;
+    match last.kind {
+        ActivityKind::Change => Some(Stopped { goal: Goal::of_backup(&runs.backup_name), done: runs.finished_steps }),
+        ActivityKind::Undo => Some(Stopped { goal: Undo.into(), done: runs.finished_undo_steps }),
+        // A complete run ends all earlier ones.
+        ActivityKind::Completion => None,
+    }
+}
