@@ -5,7 +5,7 @@ use std::{fmt::Write as _, path::Path};
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use super::{endpoint, external::External, layout::says};
+use super::{changed_cas::ChangedCas, endpoint, external::External, layout::says};
 use crate::{
     cluster::{ApiEndpoint, HostName},
     practice::{
@@ -150,7 +150,11 @@ pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path)
         None => creates(phase, path).then(|| path.to_owned()),
     };
     let files: Vec<_> = joined.iter().filter_map(|(path, entry)| Some((place(path)?, entry.clone()))).collect();
+    let changed_cas = ChangedCas::on(host, joined);
     for (path, mut entry) in files {
+        if let Kind::File(content) = &mut entry.kind {
+            changed_cas.update(content);
+        }
         if matches!(phase, JoinPhase::Manifests | JoinPhase::JoinEtcd)
             && let Kind::File(manifest) = &mut entry.kind
             && let Some(edited) = with_extras(manifest, &settings)

@@ -6,6 +6,7 @@
 pub mod api;
 pub mod apiserver;
 pub mod calico;
+mod changed_cas;
 mod complaints;
 pub mod docker;
 pub mod encryption;
