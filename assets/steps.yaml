@@ -6062,8 +6062,8 @@ change.inherit:
     what: >-
       Copies the record of the cluster's former CAs and addresses to the new master. It contains no secrets.
     why: >-
-      A restore needs this record to recognize a backup from before a CA rotation or an address change, even after all
-      masters have been replaced.
+      A restore needs this record to recognize a backup from before a CA rotation or an address change. Without
+      the copy, it would be lost once all masters have been replaced.
     runbook: >-
       The runbook has no such step.
     verify: The record matches that of an existing master.
@@ -6076,7 +6076,7 @@ change.inherit:
     what: >-
       把集群以前的 CA 和地址的记录复制到新 master。记录中不含机密。
     why: >-
-      即使所有 master 都已替换，恢复时也要靠这份记录识别 CA 轮换或地址变更之前的备份。
+      恢复时要靠这份记录识别 CA 轮换或地址变更之前的备份。如果不复制，所有 master 都替换后记录就会丢失。
     runbook: >-
       手册没有这一步。
     verify: 记录与现有 master 上的一致。
