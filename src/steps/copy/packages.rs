@@ -12,12 +12,9 @@ use crate::{
         parity::copied::{BINARIES, CLIENTS, DOCKER_CONFIG, HELPERS},
         read_unit,
     },
-    remote::{
-        op::UnitVerb,
-        script::{
-            package::{Manager, Package, Program, Programs},
-            processes,
-        },
+    remote::script::{
+        package::{Manager, Package, Program, Programs},
+        processes,
     },
     steps::prelude::*,
 };
@@ -309,9 +306,8 @@ impl StepOn<Node> for Packages {
             }
         }
         if seen.idle || brings_kubelet {
-            for verb in [UnitVerb::Stop, UnitVerb::Disable] {
-                plan.run(host, Do::Systemctl { verb, unit: KUBELET.into() });
-            }
+            // The package may contain no unit.
+            plan.run(host, Do::StopUnit { unit: KUBELET.into() });
             plan.note(trs!("kubelet stays stopped until its files are complete"));
         }
         let copies = find_copies(cx, node, &seen).await?;
