@@ -40,6 +40,7 @@ fn scales_out(lab: &Lab, desk: &Desk) {
 }
 
 #[test]
+#[ignore = "too long for CI; tests/lab/run --all-faults"]
 fn three_masters_become_five_on_the_screens() {
     scales_out(&Lab::kubernetes(3, 2, 2), &Desk::new());
 }

@@ -197,6 +197,7 @@ impl ScaleOut {
 }
 
 #[test]
+#[ignore = "too long for CI; tests/lab/run --all-faults"]
 fn one_run_with_every_kind_of_fault_ends_as_an_undisturbed_one() {
     let undisturbed = ScaleOut::Etcd.undisturbed();
     let lab = ScaleOut::Etcd.lab();
