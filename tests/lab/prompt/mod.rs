@@ -14,11 +14,12 @@ const PROFILE: &str = "exec 2>&1; cd /root; export KUBECONFIG=/etc/kubernetes/ad
     ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt \
     ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key";
 
-/// Whatever contains a digit, with its unit; distinguished names; and the names of days and months.
+/// Whatever contains a digit, with its unit; hashes that happen to contain none; distinguished names;
+/// and the names of days and months.
 static VALUE: LazyLock<Regex> = LazyLock::new(|| {
     let calendar = "Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec";
     let number = r"(?:[\w.:+-]*\d[\w.:+-]*|About an?|Less than a)(?: (?:[kMG]?B|(?:second|minute|hour|day|week|month|year)s?)\b)?";
-    Regex::new(&format!(r"(?:(?:\b(?:C|CN|O) = .*|{number}|\b(?:{calendar})\b)\s*)+")).unwrap()
+    Regex::new(&format!(r"(?:(?:\b(?:C|CN|O) = .*|{number}|\b(?:{calendar}|[a-f]{{6,}})\b)\s*)+")).unwrap()
 });
 
 /// The lines without their values and their padding.
@@ -84,6 +85,7 @@ fn the_practice_shell_prints_what_the_real_tools_print() {
 #[test]
 fn a_shape_ignores_values_but_not_words_or_columns() {
     assert_eq!(shapes("master01   Ready   5m2s   v1.36.3"), shapes("master02 Ready 40d v1.20.1"));
+    assert_eq!(shapes("| dfdcafed | 410 |"), shapes("| ffdbf68b | 394 |"));
     assert_ne!(shapes("master01 Ready 5m"), shapes("master01 NotReady 5m"));
     assert_ne!(shapes("| 1 | 20 kB |"), shapes("| 1 | 20 kB | 3 |"));
 }
