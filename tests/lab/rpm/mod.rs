@@ -35,14 +35,14 @@ fn a_hand_built_master_gets_the_same_packages() {
 
     say("=== yum, and its rollback");
     lab.on(new, "mv /root/yum /usr/bin");
-    run(&[&APPLY[..], &["--stop-after", "kubernetes"]].concat()).with_code(0).saying("with yum");
+    run(&[&APPLY[..], &["--stop-after", "kubernetes"]].concat()).with_code(0).saying("yum install");
     assert_eq!(lab.on(new, PACKAGES), lab.on(FIRST, PACKAGES));
     run(&UNDO).with_code(0);
     assert_eq!(lab.on(new, "rpm -qa --qf '%{NAME} ' 'kube*'"), "kubernetes-cni ", "only the dependency stays");
 
     say("=== dnf, with a newer kubelet installed");
     lab.on(new, "mv /root/dnf /usr/bin; dnf install -y --disableexcludes=all kubelet-9.0.0");
-    run(&APPLY).with_code(0).saying("with dnf");
+    run(&APPLY).with_code(0).saying("dnf install");
     assert_eq!(lab.on(new, PACKAGES), lab.on(FIRST, PACKAGES));
     lab.on(new, "rpm --verify kubelet kubectl");
     lab.check(2);
