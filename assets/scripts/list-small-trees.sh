@@ -3,6 +3,6 @@
 describe_tree() {
   [ -d "$1" ] || return 0
   find -H "$1" -xdev -mindepth 1 ! -name '*
-*' | head -n "$most_entries" | LC_ALL=C sort | while IFS= read -r path; do describe "$path" || :; done
+*' | head -n "$most_entries" | LC_ALL=C sort | describe_lines
 }
 each_tree describe_tree

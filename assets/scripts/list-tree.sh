@@ -2,4 +2,4 @@
 # Describes everything below $dir. Names with a line break are left out, because they would break the listing.
 [ -d "$dir" ] || exit 0
 find -H "$dir" -mindepth 1 ! -name '*
-*' | sort | while IFS= read -r path; do describe "$path" || :; done
+*' | sort | describe_lines

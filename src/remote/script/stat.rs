@@ -112,6 +112,7 @@ fn parse_line(raw: &str) -> Result<FileState, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::remote::script::testing::Place;
 
     const SUM: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
@@ -137,7 +138,7 @@ mod tests {
 
     #[test]
     fn both_scripts_give_owners_by_name() {
-        let place = crate::remote::script::testing::Place::new();
+        let place = Place::new();
         let paths = [place.put("manifest", "", 0o600)];
         let fields = "s/%a/600/;s/%U/kube/;s/%G/kube-cert/;s/%[ug]/999/g;s/%[sY]/0/g";
         place.program("stat", &format!("echo \"$3\" | sed '{fields}'"));
@@ -147,6 +148,30 @@ mod tests {
             assert_eq!(file.owner().to_string(), "kube:kube-cert");
             assert_eq!(file.sha256.as_deref(), Some(SUM));
         }
+    }
+
+    #[test]
+    fn paths_that_are_read_together_get_the_same_lines_as_alone() {
+        let place = Place::new();
+        let odd = ["a b", "a:b", "a  b", "back\\slash", "*", "-n", "中文"].map(String::from);
+        let names = odd.into_iter().chain((0..70).map(|number| format!("file{number}")));
+        let mut paths: Vec<_> = names.map(|name| place.put(&format!("tree/{name}"), &name, 0o640)).collect();
+        paths.insert(1, place.put("tree/large", &"x".repeat(2 << 20), 0o600));
+        for (link, target) in [("tree/dangling", "missing"), ("tree/link", "file1"), ("tree/here", ".")] {
+            paths.insert(3, place.link(link, target));
+        }
+        paths.insert(2, place.path("tree/missing"));
+        let run =
+            |script: String| parse(&String::from_utf8(place.shell(&script).output().unwrap().stdout).unwrap()).unwrap();
+
+        let mut alone: Vec<_> = paths.chunks(1).flat_map(|path| run(stat(path))).collect();
+        assert_eq!(alone.len(), paths.len());
+        assert_eq!(run(stat(&paths)), alone);
+        let listed = run(list_tree(&place.path("tree")));
+        assert_eq!(listed.len(), alone.len() - 1);
+        assert!(listed.iter().all(|file| alone.contains(file)), "{listed:#?}");
+        alone[1].sha256 = None;
+        assert_eq!(run(stat_small(&paths, &[])), alone);
     }
 
     #[test]
