@@ -43,3 +43,4 @@ pub use shared::{Shared, SharedFlag};
 pub use storage::WrongStorage;
 pub(super) use units::UnitFiles;
 pub use units::drop_ins;
+pub(super) use units::first_looks as unit_looks;

@@ -103,7 +103,7 @@ pub(super) fn places(name: &str) -> Vec<PathBuf> {
 }
 
 /// First questions of [`UnitFiles::read`], for [`Reader::prepare`].
-pub(super) fn first_looks(unit: &Path) -> Vec<Look> {
+pub(in crate::inspect) fn first_looks(unit: &Path) -> Vec<Look> {
     let lists = drop_in_dirs(unit).into_iter().map(|dir| Look::ListDir { dir });
     lists.chain([Look::ReadFile { path: unit.to_owned() }]).collect()
 }

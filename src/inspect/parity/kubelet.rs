@@ -13,7 +13,7 @@ use crate::{
         flags::{Flags, flags},
         unit, yaml,
     },
-    inspect::drop_ins,
+    inspect::{drop_ins, host::unit_looks},
     remote::{Reader, RemoteError, clean},
 };
 
@@ -38,6 +38,7 @@ pub(super) struct UnitParts {
 impl UnitParts {
     pub async fn read(remote: &Reader, host: &HostName, unit_file: &Path) -> Result<Self, RemoteError> {
         let mut parts = Self::default();
+        remote.prepare(host, unit_looks(unit_file)).await;
         let mut whole = remote.on(host).lossy_text(unit_file).await?.unwrap_or_default();
         for path in drop_ins(remote, host, unit_file).await? {
             let text = remote.on(host).lossy_text(&path).await?.unwrap_or_default();
@@ -45,6 +46,7 @@ impl UnitParts {
             parts.texts.insert(path, text);
         }
         parts.environment = unit::environment_files(&whole);
+        remote.on(host).prepare_files(parts.environment.clone()).await;
         for path in &parts.environment {
             if let Some(text) = remote.on(host).lossy_text(path).await? {
                 parts.texts.insert(path.clone(), text);

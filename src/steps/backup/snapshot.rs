@@ -76,7 +76,7 @@ pub(in crate::steps) async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf
     }
     // Any user can start a program with etcd's name, but not in a static pod.
     let is_etcd = |c: &Component| c.program == Program::Etcd && matches!(c.runs, Runs::StaticPod(_));
-    let found = read_running(&cx.remote, host).await?.into_iter().find(is_etcd).and_then(|etcd| etcd.process);
+    let found = read_running(&cx.remote.cached(), host).await?.into_iter().find(is_etcd).and_then(|etcd| etcd.process);
     Ok(found
         .map_or_else(|| etcd.bin.clone(), |process| format!("/proc/{}/root{}", process.pid, etcd.bin.display()).into()))
 }

@@ -88,7 +88,7 @@ async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>
 /// Components on a host that connect to one of these URLs. A new file alone would not change that.
 async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> Result<Vec<Finding>> {
     let mut findings = Vec::new();
-    for component in crate::inspect::read_running(&cx.remote, &node.name).await? {
+    for component in crate::inspect::read_running(&cx.remote.cached(), &node.name).await? {
         let by_file =
             || stale.iter().any(|file| file.node == *node && component.file("kubeconfig").as_ref() == Some(&file.path));
         if component.flags.get("master").map_or_else(by_file, |url| urls.contains(url)) {

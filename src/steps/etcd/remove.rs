@@ -24,27 +24,25 @@ use tokio::{sync::Mutex, time::Instant};
 
 pub const ABOUT: About = About::new("master.remove", Risk::Quorum, EtcdNeed::CanLoseOne);
 
-/// A step repeats its safety check. So soon after a wait for the dead member, the usual short question to it is enough.
+/// A step repeats its safety check after the approval, and again before the member is removed. Within this time after a
+/// complete check, one short request to the dead member is enough.
 const JUST_NOW: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub struct Remove {
-    /// When the last wait for its member has ended without an answer.
-    silent_at: Mutex<Option<Instant>>,
+    /// When the last complete safety check stopped waiting for the member, if that check found nothing.
+    passed_at: Mutex<Option<Instant>>,
 }
 
-impl Remove {
-    async fn check_dead(&self, cx: &Ctx, node: &Node) -> Result<Option<Finding>> {
-        let mut silent_at = self.silent_at.lock().await;
-        if silent_at.is_some_and(|at| at.elapsed() < JUST_NOW)
-            && cx.member(&cx.membership().await?, node).is_some_and(|member| !member.healthy())
-        {
-            return Ok(None);
+/// A removal cannot be rolled back, so whatever would block the new masters must block it.
+async fn check_successors(cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+    let mut findings = Vec::new();
+    if cx.cluster.installed() == Installed::Kubeadm && !cx.cluster.is_etcd_host(node) {
+        for new in cx.cluster.masters.add.iter().filter(|new| !cx.cluster.unfinished.contains(&new.name)) {
+            findings.extend(Files.blockers_now(cx, new).await?);
         }
-        let alive = check_still_down(cx, node).await?;
-        *silent_at = alive.is_none().then(Instant::now);
-        Ok(alive)
     }
+    Ok(findings)
 }
 
 /// The parts of a master that the cluster still has.
@@ -249,16 +247,18 @@ impl StepOn<Node> for Remove {
         Ok(())
     }
 
-    /// The removal has no undo, so the reasons against its successors count now.
     async fn safety_check(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let mut findings = Vec::from_iter(self.check_dead(cx, node).await?);
-        for new in cx.cluster.masters.add.iter().filter(|new| {
-            cx.cluster.installed() == Installed::Kubeadm
-                && !cx.cluster.is_etcd_host(node)
-                && !cx.cluster.unfinished.contains(&new.name)
-        }) {
-            findings.extend(Files.blockers_now(cx, new).await?);
+        let mut passed_at = self.passed_at.lock().await;
+        if passed_at.is_some_and(|at| at.elapsed() < JUST_NOW)
+            && cx.member(&cx.membership().await?, node).is_some_and(|member| !member.healthy())
+        {
+            return Ok(Vec::new());
         }
+        *passed_at = None;
+        let wait = async { check_still_down(cx, node).await.map(|alive| (alive, Instant::now())) };
+        let ((alive, waited_until), blockers) = tokio::try_join!(Box::pin(wait), Box::pin(check_successors(cx, node)))?;
+        let findings: Vec<_> = alive.into_iter().chain(blockers).collect();
+        *passed_at = findings.is_empty().then_some(waited_until);
         Ok(findings)
     }
 

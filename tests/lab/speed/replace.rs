@@ -3,7 +3,12 @@
 use std::time::Duration;
 
 use super::ratio::{report, time_of};
-use crate::{discover::Operator, hosts::Lab, masters, renew::KUBECTL};
+use crate::{
+    discover::Operator,
+    hosts::{Lab, say},
+    masters,
+    renew::KUBECTL,
+};
 
 const ROUNDS: usize = 5;
 
@@ -42,7 +47,9 @@ fn after_the_death(replace: fn(&Lab, &Operator) -> Duration) -> Duration {
 fn by_banister(lab: &Lab, operator: &Operator) -> Duration {
     masters::remove(operator, &lab.masters[0]);
     masters::add(operator, &lab.new_masters[0]);
-    masters::apply_alone(operator, &["--powered-off", "master01"]).took
+    let took = masters::apply_alone(operator, &["--powered-off", "master01"]).took;
+    say(format!("banister's replacement: {took:.1?}"));
+    took
 }
 
 fn by_hand(lab: &Lab, _: &Operator) -> Duration {
