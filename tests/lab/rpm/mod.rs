@@ -59,7 +59,7 @@ fn the_printed_command_installs_kubeadm() {
     let checked: Value =
         desk.run(&["check", "-o", "json"], &lab.cluster_file()).with_code(4).said.parse().expect("JSON");
     let findings = checked["findings"].as_array().expect("findings");
-    let finding = findings.iter().find(|finding| finding["code"] == "host.setup-incomplete").expect("the advice");
+    let finding = findings.iter().find(|finding| finding["code"] == "kubeadm.programs-differ").expect("the advice");
     let command = finding["fix"].as_str().and_then(|fix| fix.split('`').nth(1)).expect("a command");
     assert!(command.contains("dnf install"), "{command}");
     assert!(!command.contains("modprobe") && !command.contains("swapoff"), "the hosts share a kernel: {command}");
