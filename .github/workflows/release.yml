@@ -1,4 +1,4 @@
-# A tag such as v0.1.0 makes a draft of a release, with the archives of .ci/release.
+# A tag such as v0.2.0 makes a draft of a release, with the archives of .ci/release.
 name: release
 
 on:
