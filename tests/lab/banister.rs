@@ -17,7 +17,7 @@ pub const ADD: [&str; 5] = ["apply", "--stop-after", "etcd", "--no-tui", "--auto
 /// Runs all phases without a screen. The risk is the last argument.
 pub const ADD_ALL: [&str; 3] = ["apply", "--no-tui", "--auto-approve"];
 
-/// The time limit for one command, or for each round of a CA rotation.
+/// A command hangs if it finishes no step for this long. Its total time depends on the machine, and has no limit.
 const DEADLINE: Duration = Duration::from_mins(8);
 
 /// A machine of the operator's own: journals and fetched backups go here and nowhere else.
@@ -130,14 +130,16 @@ impl Desk {
         let errors = drain(child.stderr.take().expect("piped"));
         let lines = lines(child.stdout.take().expect("piped"));
         let mut said = String::new();
-        let has_three_rounds = matches!(arguments, ["ca", "rotate", ..]) && !arguments.contains(&"--round");
-        let deadline = if has_three_rounds { DEADLINE * 3 } else { DEADLINE };
+        let mut last_step_ended = began;
         loop {
-            let left = deadline.saturating_sub(began.elapsed());
+            let left = DEADLINE.saturating_sub(last_step_ended.elapsed());
             match lines.recv_timeout(left) {
                 Ok(line) => {
                     if std::env::var_os("BANISTER_LAB_VERBOSE").is_some() {
                         say(&line);
+                    }
+                    if line.contains(": done in ") {
+                        last_step_ended = Instant::now();
                     }
                     said.push_str(&line);
                     said.push('\n');
@@ -146,7 +148,7 @@ impl Desk {
                     }
                 }
                 Err(mpsc::RecvTimeoutError::Disconnected) => break,
-                Err(mpsc::RecvTimeoutError::Timeout) => give_up(&mut child, deadline, &said),
+                Err(mpsc::RecvTimeoutError::Timeout) => give_up(&mut child, &said),
             }
         }
         let code = child.wait().expect("wait").code();
@@ -158,9 +160,9 @@ impl Desk {
     }
 }
 
-fn give_up(child: &mut Child, deadline: Duration, said: &str) -> ! {
+fn give_up(child: &mut Child, said: &str) -> ! {
     child.kill().expect("kill");
-    panic!("no end after {deadline:?}; the run said:\n{said}");
+    panic!("no step has finished for {DEADLINE:?}; the run said:\n{said}");
 }
 
 fn lines(from: impl Read + Send + 'static) -> mpsc::Receiver<String> {
