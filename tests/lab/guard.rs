@@ -58,7 +58,7 @@ pub fn an_add_that_another_machine_has_finished_is_not_undone(lab: &Lab, first: 
     assert_eq!(lab.members().0, ["master01", LONG_NAME, "master03", "master04"]);
 }
 
-pub fn a_living_master_with_a_dns_name_leaves_unnoticed(lab: &Lab, operator: &Operator) {
+pub fn make_master02_a_leader_with_a_dns_name(lab: &Lab) {
     let old = &lab.masters[1];
     make_leader(lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]]);
     let list = lab.lab(["etcdctl", "member", "list"]);
@@ -67,6 +67,10 @@ pub fn a_living_master_with_a_dns_name_leaves_unnoticed(lab: &Lab, operator: &Op
         lab.on(&host.name, &format!("echo {} {LONG_NAME} >>/etc/hosts", old.address));
     }
     lab.lab(["etcdctl", "member", "update", id.expect("its member"), &format!("--peer-urls=https://{LONG_NAME}:2380")]);
+}
+
+pub fn master02_is_drained_and_retired(lab: &Lab, operator: &Operator) {
+    let old = &lab.masters[1];
     remove(operator, old);
     apply_alone(operator, &[])
         .saying("backup.snapshot: done")

@@ -138,8 +138,10 @@ fn the_new_master_takes_the_virtual_ip(lab: &Lab) {
 }
 
 fn a_living_master_leaves(lab: &Lab, operator: &Operator) {
+    // etcd drops writes during a leadership transfer, so the clients start after this one, which is not banister's.
+    guard::make_master02_a_leader_with_a_dns_name(lab);
     unnoticed(lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]], || {
-        guard::a_living_master_with_a_dns_name_leaves_unnoticed(lab, operator);
+        guard::master02_is_drained_and_retired(lab, operator);
     });
     masters::delete_old_entries(operator);
 }

@@ -20,22 +20,25 @@ if [ -e $pki/ca.crt ]; then # kubeadm
   ca=$pki/ca.crt cert=/var/lib/kubelet/pki/kubelet-client-current.pem
   key=$cert object=nodes/$(hostname) pause=0.15
 fi
+request() {
+  : >answer
+  curl --silent --show-error --fail-with-body --max-time 60 --cacert $ca --cert $cert --key $key --output answer "$@"
+}
 api() {
   if [ -e written ]; then
     # Also a kubelet may create an Event.
-    curl --silent --show-error --fail --max-time 60 --cacert $ca --cert $cert --key $key --output answer \
-      --header 'Content-Type: application/json' --data '{"metadata":{"generateName":"written-"},"involvedObject":{"kind":"Node"}}' \
+    request --header 'Content-Type: application/json' --data '{"metadata":{"generateName":"written-"},"involvedObject":{"kind":"Node"}}' \
       $server/api/v1/namespaces/default/events && grep -Eo 'written-[a-z0-9]+' answer >>written
     return
   fi
-  curl --silent --show-error --fail --max-time 60 --cacert $ca --cert $cert --key $key \
-    --output /dev/null $server/api/v1/$object
+  request $server/api/v1/$object
 }
+failure() { echo "$(date +%T.%3N) $(cat error) $(grep -m 1 '"message"' answer)"; }
 while [ ! -e stop ]; do
   if ! api 2>error; then
-    echo "$(date +%T.%3N) $(cat error)" >>retried
+    failure >>retried
     sleep 1
-    api 2>error || echo "$(date +%T.%3N) $(cat error)" >>failed
+    api 2>error || failure >>failed
   fi
   echo answered >>requests
   sleep $pause
