@@ -1,7 +1,7 @@
 //! The fault matrix on real hosts: one scale-out is interrupted several times, and each time the next run continues. At
 //! the end, everything must be as after a scale-out without faults.
 //!
-//! CI runs [`FIXED`] on etcd. `tests/lab/run --all-faults` runs [`KUBERNETES`] on Kubernetes, and one scale-out per
+//! `tests/lab/run --all-faults` runs [`FIXED`] on etcd, [`KUBERNETES`] on Kubernetes, and one scale-out per
 //! fault, with this fault at every action.
 
 mod shape;
