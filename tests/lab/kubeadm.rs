@@ -11,7 +11,7 @@ use super::{
     hosts::{Host, Lab, say, text, wait_for},
     masters::{self, APPLY, UNDO, assert_done},
     parts,
-    reader::{Leader, Reader},
+    reader::Reader,
     renew::{self, KUBECTL},
     restore,
     writer::Writer,
@@ -50,12 +50,12 @@ fn is_checked_and_renewed_then_masters_are_added_removed_and_replaced() {
 }
 
 /// While `change` runs, no write is lost, and no request through the virtual IP fails. `masters` are those at its end.
-fn unnoticed(lab: &Lab, masters: &[&Host], leader: Leader, change: impl FnOnce()) {
+fn unnoticed(lab: &Lab, masters: &[&Host], change: impl FnOnce()) {
     let writer = Writer::start(lab);
     let client = Reader::writing(lab, "node01");
     change();
     client.assert_written("master04");
-    client.end_unnoticed(leader);
+    assert_eq!(client.end(), [""; 0], "requests that failed");
     writer.end().assert_on_each(lab, masters);
     assert_whole(lab, masters);
 }
@@ -111,7 +111,7 @@ fn everything_works_at_once(lab: &Lab) {
 
 fn a_new_master_is_like_the_others(lab: &Lab, first: &Operator) {
     let second = masters::operator(lab);
-    unnoticed(lab, &lab.all_masters()[..4], Leader::Stays, || {
+    unnoticed(lab, &lab.all_masters()[..4], || {
         guard::an_add_that_another_machine_has_finished_is_not_undone(lab, first, &second);
         first.desk.run(&APPLY, "prod".as_ref()).with_code(0);
     });
@@ -140,7 +140,7 @@ fn the_new_master_takes_the_virtual_ip(lab: &Lab) {
 fn a_living_master_leaves(lab: &Lab, operator: &Operator) {
     // etcd drops writes during a leadership transfer, so the clients start after this one, which is not banister's.
     guard::make_master02_a_leader_with_a_dns_name(lab);
-    unnoticed(lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]], Leader::MayLeave, || {
+    unnoticed(lab, &[&lab.masters[0], &lab.masters[2], &lab.new_masters[0]], || {
         guard::master02_is_drained_and_retired(lab, operator);
     });
     masters::delete_old_entries(operator);
@@ -153,13 +153,13 @@ fn a_dead_master_is_replaced_and_that_is_undone(lab: &Lab, operator: &Operator) 
     discover::finds_the_cluster_from_a_master_without_etcd(lab, operator, dead);
     let blockers = discover::blockers_after_the_death_of(lab, operator, dead);
     assert_eq!(blockers.len(), 1, "a dead host is one finding: {blockers:#?}");
-    unnoticed(lab, &[first, fourth, new], Leader::Stays, || {
+    unnoticed(lab, &[first, fourth, new], || {
         masters::replace(operator, dead, new);
         assert_done(lab, operator, &["master01", "master04", "master05"]);
     });
 
     say("=== undo");
-    unnoticed(lab, &[first, fourth], Leader::Stays, || {
+    unnoticed(lab, &[first, fourth], || {
         operator.desk.run(&UNDO, "prod".as_ref()).with_code(0);
     });
     assert_eq!(

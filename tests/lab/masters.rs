@@ -11,7 +11,7 @@ use super::{
     discover::Operator,
     hosts::{Host, LONG_NAME, Lab, say, wait_for},
     matrix::ScaleOut,
-    reader::{Leader, Reader},
+    reader::Reader,
     renew::{KUBECTL, succeeds},
     results::differences,
     writer::Writer,
@@ -200,7 +200,7 @@ fn a_hand_built_replacement_ends_the_same_despite_crashes_and_a_living_master_le
     client.assert_written("master04");
     writer.end().assert_on_each(&lab, &lab.all_masters()[1..]);
     assert_forgotten(&lab, &["master03", "master04", "node01"], &lab.masters[0]);
-    client.end_unnoticed(Leader::MayLeave);
+    assert_eq!(client.end(), [""; 0], "requests that failed");
 }
 
 /// Gives master02 of the hand-built cluster a pod.
@@ -340,7 +340,7 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     let removed = apply_alone(&operator, &["--powered-off", &dead.name]);
     reader.assert_written(&new.name);
     removed.saying("default/web-").saying("master.retire@master02: done");
-    reader.end_unnoticed(Leader::MayLeave);
+    assert_eq!(reader.end(), Vec::<String>::new(), "requests that failed");
     assert_done(&lab, &operator, &["master03", "master04"]);
     assert_eq!(lab.on(&living.name, LEFT), "");
     lab.check_masters(&["master03", "master04"]);

@@ -46,13 +46,6 @@ done
 touch ended
 "#;
 
-/// What a change does to etcd's leader.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Leader {
-    Stays,
-    MayLeave,
-}
-
 /// Reads until it is stopped.
 pub struct Reader<'a> {
     lab: &'a Lab,
@@ -117,16 +110,5 @@ impl<'a> Reader<'a> {
         say(format!("the API through {}'s proxy: {all} requests, {} repeated: {retried:?}", self.host, retried.len()));
         assert!(failed.is_empty(), "{}: requests that failed twice: {failed:?}\nonce: {retried:?}", self.host);
         retried
-    }
-
-    /// Stops. No request may have failed, except that etcd can drop one write while a leader hands over its role.
-    pub fn end_unnoticed(self, leader: Leader) {
-        let retried = self.end();
-        let is_unnoticed = match &retried[..] {
-            [] => true,
-            [only] => leader == Leader::MayLeave && only.contains("raft proposal dropped"),
-            _ => false,
-        };
-        assert!(is_unnoticed, "requests that failed: {retried:?}");
     }
 }
