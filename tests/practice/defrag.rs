@@ -104,7 +104,7 @@ async fn assert_blocked(desk: &TestCluster, reason: &str) {
 async fn a_full_etcd_is_repaired_with_the_leader_last_and_only_once() {
     for scenario in ["full-etcd", "etcd-3.3", "etcd-3.4", "kubekey"] {
         let desk = TestCluster::new(scenario);
-        etcd(&desk.practice, Cluster::fill);
+        etcd(&desk.practice, |etcd| etcd.fill(DEFAULT_QUOTA));
         let leader = desk.members().await.leader();
         let ran = repair(&desk).await;
         assert_eq!(ran.done(), ["backup.snapshot", "defrag.compact", "defrag.members", "defrag.alarm"]);
@@ -240,7 +240,7 @@ async fn an_alarm_that_returns_fails_the_run() {
 async fn undo_still_reverses_the_change_before_it() {
     let desk = TestCluster::new("kubeadm");
     assert_eq!(desk.add_through(Phase::WORKERS).await.outcome, Outcome::Done);
-    etcd(&desk.practice, Cluster::fill);
+    etcd(&desk.practice, |etcd| etcd.fill(DEFAULT_QUOTA));
     repair(&desk).await;
     assert_eq!(desk.undo_step().await.outcome, Outcome::Done);
     assert_eq!(desk.members().await.members.len(), 3);

@@ -76,7 +76,7 @@ impl Cluster {
     }
 
     /// A controller has rewritten its objects until the alarm came.
-    pub fn fill(&mut self) {
+    pub fn fill(&mut self, quota: i64) {
         for (prefix, count, size) in OBJECTS {
             for number in 0..count {
                 let key = format!("{prefix}-{number}").into();
@@ -84,7 +84,7 @@ impl Cluster {
             }
         }
         self.space.free.clear();
-        self.space.history = DEFAULT_QUOTA;
+        self.space.history = quota;
         self.alarms.extend(self.members.keys().next().map(|member| (*member, NOSPACE)));
     }
 }

@@ -7,7 +7,7 @@ use crate::{
     cluster::{Cluster, HostName},
     practice::{
         clock::epoch_ms,
-        etcd::model::Member,
+        etcd::{model::Member, space::DEFAULT_QUOTA},
         files::{Entry, Kind},
         host::{Host, Power},
         kube::process::{self, Process},
@@ -89,9 +89,10 @@ impl Fault {
             world.kube.denied = on.then(|| (change.clone(), says.clone()));
             return;
         }
+        let quota = world.etcd.processes.iter().map(|process| process.config.quota).max().unwrap_or(DEFAULT_QUOTA);
         for etcd in world.etcd.clusters.values_mut() {
             if *self == Self::DatabaseFull && on {
-                etcd.fill();
+                etcd.fill(quota);
             } else if *self == Self::DatabaseFull {
                 etcd.compact(etcd.store.revision);
                 etcd.space.free.clear();
