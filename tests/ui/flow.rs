@@ -6,12 +6,12 @@ use banister::{
     cluster::{EtcdRuns, HostName, Node, Role, file::Edit},
     engine::{Event, Pace},
     inspect::{
-        Code, Finding,
+        Code, Finding, Severity,
         installer::{Advice, InventoryEdit, Verb},
     },
     practice::shell::{Document, Exchange},
     procedures::{Masters, history::Summary, offer::Intent},
-    ui::{DrillMsg, DrillWish, Effect, Msg, Place},
+    ui::{DrillMsg, DrillWish, Effect, Msg, Outline, Place},
 };
 
 use crate::{
@@ -184,4 +184,13 @@ fn the_editor_saves_on_wq_and_a_begun_drill_needs_q_twice() {
     assert!(effects.contains(&Effect::Drill(DrillWish::Save(document("a: b")))), "{effects:?}");
     assert!(!seat.types("\x1bq").shows("Press q again").did().contains(&Effect::Quit));
     assert!(seat.types("q").did().contains(&Effect::Quit));
+}
+
+#[test]
+fn the_finding_that_prevents_an_early_start_is_on_the_screen() {
+    let mut seat = at("plan");
+    seat.send(Msg::Outline(Box::new(Outline { is_complete: false, ..outline(false) }))).types("\r");
+    let mut complete = outline(false);
+    complete.findings.push(Finding { severity: Severity::Warn, ..Finding::block(None, "a late warning", "", "") });
+    assert_eq!(seat.send(Msg::Outline(Box::new(complete))).shows("Not started").shows("a late warning").did(), []);
 }

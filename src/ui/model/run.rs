@@ -35,6 +35,8 @@ pub struct Run {
     pub outline: Option<Box<Outline>>,
     /// Whether Enter came before the outline was complete.
     pub starts_soon: bool,
+    /// The findings that kept that Enter from starting the run, because the operator had not seen them.
+    pub new_findings: Vec<Finding>,
     pub steps: Vec<StepRow>,
     /// Index of the step that the engine is at.
     pub current: usize,

@@ -61,6 +61,14 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         add_sources(outline, &mut sheet.body);
         return;
     }
+    let (new, known): (Vec<_>, Vec<_>) = of(Severity::Warn)
+        .filter(|_| !model.holds_back() || is_restore)
+        .filter(|finding| finding.code != Code::RepairPlan || run.questions() == 0)
+        .partition(|finding| run.new_findings.contains(finding));
+    for finding in new {
+        sheet.add_finding(finding);
+        sheet.body.blank();
+    }
     if run.questions() > 0 {
         for stage in outline.findings.iter().filter(|finding| finding.code == Code::RepairPlan) {
             sheet.body.prose(&stage.what, Tone::Strong);
@@ -88,8 +96,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
             details::add_changed(line.sign, &line.text, lines);
         }
     }
-    let warnings = if model.holds_back() && !is_restore { Vec::new() } else { of(Severity::Warn).collect() };
-    for finding in warnings.into_iter().filter(|finding| finding.code != Code::RepairPlan || run.questions() == 0) {
+    for finding in known {
         sheet.body.blank();
         if finding.remedy.is_some() && finding.remedy == run.intent.goal.profile().remedy {
             add_headline(finding, &mut sheet.body);

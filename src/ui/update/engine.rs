@@ -29,15 +29,16 @@ pub fn outline(model: &mut Model, mut outline: Box<Outline>) {
     }
     let shown = model.run.outline.take().map(|shown| shown.findings).unwrap_or_default();
     let was_shown = |new: &Finding| shown.iter().any(|old| (old.code, &old.host) == (new.code, &new.host));
-    let has_news = outline.findings.iter().any(|finding| finding.severity > Severity::Info && !was_shown(finding));
+    let news = outline.findings.iter().filter(|finding| finding.severity > Severity::Info && !was_shown(finding));
+    model.run.new_findings = if model.run.starts_soon { news.cloned().collect() } else { Vec::new() };
     model.run.steps = outline.steps.drain(..).map(StepRow::new).collect();
     model.run.outline = Some(outline);
     model.run.browser.drawn = None;
     if std::mem::take(&mut model.run.starts_soon) {
-        if has_news {
-            model.say(trs!("Not started: the check has a new finding. Read it first."));
-        } else {
+        if model.run.new_findings.is_empty() {
             start(model);
+        } else {
+            model.say(trs!("Not started: the check has a new finding. Read it first."));
         }
     }
 }
