@@ -171,6 +171,10 @@ impl StepOn<Cluster> for Renew {
         for of_file in by_file(&seen.due) {
             let host = of_file[0].host.to_string();
             let path = of_file[0].file.path.clone();
+            // A join deletes these temporary credentials when it ends, and an undo must not bring them back.
+            if path.ends_with("bootstrap-kubelet.conf") && of_file.len() < seen.due.len() {
+                continue;
+            }
             let backup = cx.backup_path(ABOUT.kind, &path);
             plan.undo(UndoAction::RestoreCert { host, path, backup, until: restores_until(of_file) });
         }

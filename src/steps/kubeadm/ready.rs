@@ -11,6 +11,7 @@ use crate::{
         conditions::{ApiserverHealthy, SETTLES},
         kube::{Starting, WaitMasters},
     },
+    formats::kubeconfig::Kubeconfig,
     remote::kube::{self, ApiAt},
     steps::{
         copy::{start::find_missing, units},
@@ -34,6 +35,20 @@ pub struct Readiness {
     missing: Option<String>,
     /// Copies of the administrator's credentials: for kubelet's first start, or from an interrupted phase.
     left_over: Vec<FileState>,
+    has_former_key: bool,
+}
+
+/// Whether kubelet's bootstrap kubeconfig has a key that the administrator no longer has, as after `kubeadm certs renew`.
+async fn has_former_key(cx: &Ctx, node: &Node) -> Result<bool> {
+    let bootstrap = cx.layout(node).kube.dir.join(BOOTSTRAP);
+    let source = cx.source();
+    let (own, admin) = tokio::try_join!(
+        cx.on(&node.name).secret(&bootstrap),
+        cx.on(&source.name).secret(&cx.layout(source).kube.admin_conf)
+    )?;
+    let [own, admin] = [own, admin].map(|file| Kubeconfig::parse(file?.expose()).ok());
+    let [own, admin] = [&own, &admin].map(|config| config.as_ref()?.current_user()?.key());
+    Ok(own.is_some() && own != admin)
 }
 
 /// Unit of the container runtime. If the source master has none with the usual name, kubelet's takes its place.
@@ -52,7 +67,8 @@ impl StepOn<Node> for Ready {
         let credentials = vec![cx.layout(node).kube.dir.join(BOOTSTRAP), join_dir(cx)];
         let ((at, api), runtime, listeners) =
             tokio::try_join!(cx.kube(), runtime_unit(cx, node), units::listeners(cx, &cx.source().name))?;
-        let (role, status, mut missing) = tokio::try_join!(
+        let (has_former_key, role, status, mut missing) = tokio::try_join!(
+            has_former_key(cx, node),
             role::read(cx, node, &at, &api),
             NewStatus::adding(cx, &api, node),
             find_missing(cx, node, &api, Some(&runtime), &listeners)
@@ -63,7 +79,7 @@ impl StepOn<Node> for Ready {
         }
         let mut left_over = cx.on(&node.name).stat_all(credentials).await?;
         left_over.retain(|file| file.kind != FileKind::Absent);
-        Ok(Readiness { at, listeners, role, status, missing, left_over })
+        Ok(Readiness { at, listeners, role, status, missing, left_over, has_former_key })
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Readiness) -> Probe {
@@ -91,6 +107,12 @@ impl StepOn<Node> for Ready {
         plan.add(wake(Awaited::Node(registered.clone())));
         plan.wait(registered, SETTLES);
         plan.add(seen.role);
+        if seen.has_former_key {
+            // The last copy of a key is never deleted.
+            let to = cx.backup_path(ABOUT.kind, "bootstrap".as_ref());
+            let except = cx.cluster.backup_dir.clone();
+            plan.run(host, Do::BackupTrees { from: vec![kube.dir.join(BOOTSTRAP)], except, to });
+        }
         // Also before kubelet's start has created it: one question can cover both steps.
         plan.run(host, Do::RemoveFiles { paths: vec![kube.dir.join(BOOTSTRAP)] });
         if seen.left_over.iter().any(|file| file.path == join_dir(cx)) {
