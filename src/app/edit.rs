@@ -11,7 +11,7 @@ use std::{
 use crate::{
     app::session::Hosts,
     cluster::{
-        HostName,
+        Cluster, HostName, Role,
         file::{self, Edit},
     },
     engine::plan::FileDiff,
@@ -45,11 +45,31 @@ fn cannot_edit(path: &Path) -> String {
     tr!("banister cannot edit {file}: change `masters:` in a cluster file, then apply it", file = path.display())
 }
 
+/// Explains a duplicate host without the line numbers of a text that was never saved.
+fn conflict(cluster: &Cluster, edit: &Edit) -> Option<String> {
+    let staying = cluster.hosts().filter(|node| node.role != Role::Removed && !edit.remove.contains(&node.name));
+    let mut known: Vec<_> = staying.map(|node| (&node.name, &node.address)).collect();
+    for (name, address) in &edit.add {
+        if let Some((other, taken)) = known.iter().find(|(other, taken)| *other == name || *taken == address) {
+            return Some(tr!(
+                "cannot add {name} at {address}: {other} at {taken} has the same name or address; choose a different one",
+                name,
+                address,
+                other,
+                taken
+            ));
+        }
+        known.push((name, address));
+    }
+    None
+}
+
 /// Like [`preview`], for a file with this text.
 pub fn preview_of(before: String, hosts: &Hosts, edit: &Edit) -> Result<(Hosts, Option<FileDiff>), String> {
     let path = hosts.cluster().path.clone();
     let after = edit.apply(&before).ok_or_else(|| cannot_edit(&path))?;
-    let edited = file::parse(&after, &path, std::env::home_dir().as_deref()).map_err(|e| e.to_string())?;
+    let edited = file::parse(&after, &path, std::env::home_dir().as_deref())
+        .map_err(|e| conflict(hosts.cluster(), edit).unwrap_or_else(|| e.to_string()))?;
     Ok(match hosts.clone() {
         Hosts::Real(_) => (
             Hosts::Real(Arc::new(edited)).limited(hosts.cluster().max_unavailable),
@@ -103,7 +123,10 @@ mod tests {
         fs::write(&path, text).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
         let hosts = Hosts::Real(Arc::new(file::load(&path).unwrap()));
-        assert!(preview(&hosts, &Edit::adding("m2 10.0.0.1", None).unwrap()).is_err(), "the address is taken");
+        for typed in ["m2 10.0.0.1", "m1 10.0.0.2", "m2 10.0.0.2, m3 10.0.0.2"] {
+            let error = preview(&hosts, &Edit::adding(typed, None).unwrap()).err().unwrap();
+            assert!(error.contains("has the same name or address") && !error.contains("line"), "{error}");
+        }
         let change = preview(&hosts, &Edit::adding("m2 10.0.0.2", None).unwrap()).unwrap().1.unwrap();
         assert_eq!(fs::read_to_string(&path).unwrap(), text);
         fs::write(&path, format!("{text}# by hand\n")).unwrap();

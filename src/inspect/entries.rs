@@ -90,7 +90,7 @@ pub(super) fn unfinished(node: &Node) -> Finding {
         Some(&node.name),
         trs!("is a master, but its scale-out is not complete"),
         trs!("It may still lack labels and taints, or be missing from load balancers and proxies."),
-        trs!("Apply the cluster file to run the remaining steps."),
+        trs!("Run `banister apply` with the cluster file to complete the remaining steps."),
     );
     Finding { code: Code::MasterUnfinished, severity: Severity::Info, ..finding }
 }

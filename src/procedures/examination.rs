@@ -21,6 +21,10 @@ pub struct Examination {
     pub(super) must_be_off: Vec<HostName>,
     /// The procedure that follows a successful run, after a new preflight check.
     pub(super) then: Option<Goal>,
+    /// Whether the delegate prepares a restore. Like the restore, it then cannot require a majority for the cluster lock.
+    pub(super) precedes_restore: bool,
+    /// The summary of a last round, which only verifies what earlier rounds have changed.
+    pub(super) conclusion: Option<String>,
     /// The procedure that runs on behalf of the examined one, with its own run log and undo.
     pub(super) delegate: Option<Goal>,
 }

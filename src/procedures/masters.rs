@@ -198,9 +198,17 @@ impl Procedure for Masters {
     }
 
     fn afterwards(&self, cluster: &Cluster, changed: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        let gone = cluster.removed_hosts().filter(|node| changed(node) && cluster.rejoins(node).is_none());
-        gone.map(|node| tr!("Wipe {host} before you reuse it: it still holds the cluster's keys.", host = node.name))
-            .collect()
+        let reminder = |node: &Node| {
+            let host = &node.name;
+            if changed(node) {
+                return Some(tr!("Wipe {host} before you reuse it: it still holds the cluster's keys.", host));
+            }
+            // A resumed replacement has removed the old master in an earlier run.
+            let mut others = cluster.hosts().filter(|other| other.role != node.role);
+            let is_reused = others.any(|other| other.address == node.address || other.name.plain() == host.plain());
+            (!is_reused && cluster.masters.target().any(changed)).then(|| tr!("Wipe {host} before you reuse it, unless you already have: a removed master keeps the cluster's keys.", host))
+        };
+        cluster.removed_hosts().filter(|node| cluster.rejoins(node).is_none()).filter_map(reminder).collect()
     }
 }
 

@@ -98,8 +98,8 @@ impl Procedure for Rebuild {
                 must_be_off: master.lost.iter().map(|lost| lost.name.clone()).collect(),
                 then: Some(Restore(request).into()),
                 backup_name: None,
-                delegate: None,
                 decision: Some(Arc::new(master)),
+                ..Examination::default()
             }
         })
     }

@@ -181,7 +181,8 @@ impl Repair {
                 next.tried.extend(stage.attempts());
                 // A renewal without etcd leaves restarts for a second one.
                 next.tried.retain(|attempt| !matches!((stage, attempt), (Stage::Restore, Attempt::Renew)));
-                let examination = self.begin(stage.clone(), checked, workplace).await;
+                let mut examination = self.begin(stage.clone(), checked, workplace).await;
+                examination.precedes_restore = matches!(agenda.0[..], [Stage::Renew, Stage::Restore, ..]);
                 next.completed.push(stage.title());
                 let notes = checked.observed.findings.iter().filter(|one| one.code == Code::TransitionNote);
                 next.follow_up.extend(notes.map(|note| format!("{}.", note.what)));
@@ -194,7 +195,8 @@ impl Repair {
             }
             (_, None) if left.is_empty() => {
                 block_on(checked, &[]);
-                return Round::Done(Agenda::unfinished_restarts(checked)).into();
+                let conclusion = (!self.completed.is_empty()).then(|| tr!("the repair is complete"));
+                return Examination { conclusion, ..Round::Done(Agenda::unfinished_restarts(checked)).into() };
             }
             (_, None) => {
                 block_on(checked, &left);

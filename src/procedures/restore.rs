@@ -265,7 +265,7 @@ impl Procedure for Restore {
                 must_be_off: recovery.lost.iter().map(|lost| lost.name.clone()).collect(),
                 then,
                 decision: Some(Arc::new(recovery)),
-                delegate: None,
+                ..Examination::default()
             }
         })
     }

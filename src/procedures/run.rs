@@ -62,7 +62,10 @@ pub struct Prepared {
     pub must_be_off: Vec<HostName>,
     /// The procedure that follows a successful run, after a new preflight check.
     pub then: Option<Goal>,
+    /// See [`Engine::conclusion`].
+    pub conclusion: Option<String>,
     goal: Goal,
+    lock_hosts: Vec<HostName>,
     workplace: Workplace,
     identity: Identity,
     mandate: Mandate,
@@ -117,12 +120,15 @@ pub async fn prepare(
     let must_be_off = examination.must_be_off.clone();
     let then = examination.then.clone().filter(|_| task.stop_after.is_none());
     let advisor = super::inventory::advisor(task, &cx, &steps);
+    let lock_hosts = if examination.precedes_restore { &task.goal } else { procedure }.lock_hosts(&cx);
     Ok(Prepared {
         cx,
         steps,
         must_be_off,
         then,
+        conclusion: examination.conclusion.clone(),
         goal: procedure.clone(),
+        lock_hosts,
         workplace,
         identity,
         mandate,
@@ -190,11 +196,12 @@ impl Prepared {
             operator,
             events,
             run_log: self.start_run_log(&name)?,
-            lock: Lease::of(self.goal.lock_hosts(cx).into_iter().map(claim)),
+            lock: Lease::of(self.lock_hosts.iter().cloned().map(claim)),
             stop,
             earlier: self.earlier.clone(),
             mark: self.goal.mark(cx, &self.earlier),
             undone_actions: 0,
+            conclusion: self.conclusion.clone(),
             advisor: self.advisor.clone(),
         })
     }

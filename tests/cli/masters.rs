@@ -2,7 +2,7 @@
 
 use banister::{
     cluster::file::{self, Edit},
-    procedures::NamedChange,
+    procedures::{Goal, Masters, NamedChange},
 };
 
 use super::shell::{Home, assert_has, exits, offline};
@@ -85,4 +85,13 @@ async fn another_pending_change_in_the_file_is_a_blocker() {
     assert_has(&change(&[], new).other_changes(&checked).unwrap().what, &["master03"]);
     assert_has(&change(&["master03"], "").other_changes(&checked).unwrap().what, &["master04"]);
     assert_eq!(change(&["master03"], new).other_changes(&checked), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_resumed_replacement_still_says_to_wipe_the_old_master() {
+    let checked = TestCluster::new("dead-master").look().await;
+    let goal = Goal::from(Masters);
+    let resumed = goal.afterwards(&checked.cluster, &|node| node.name.as_str() == "master04");
+    assert!(resumed.concat().starts_with("Wipe master03"), "{resumed:?}");
+    assert!(goal.afterwards(&checked.cluster, &|_| false).is_empty());
 }

@@ -54,3 +54,16 @@ fn a_missing_report_is_a_message_and_not_data() {
     let printed = exits(&Home::new(), "report practice:kubeadm -o json", 1);
     assert!(printed.out.is_empty() && printed.err.contains("no run logs"), "{}", printed.out);
 }
+
+#[test]
+fn a_repair_ends_with_its_result_and_what_to_do_next() {
+    let out = exits(&Home::new(), "repair practice:lost-quorum --no-tui --auto-approve all", 0).out;
+    assert_has(&out, &["the repair is complete", "[next] completed stages of this repair"]);
+    assert!(!out.contains("nothing to do"), "{out}");
+}
+
+#[test]
+fn a_command_of_a_group_has_only_its_own_examples() {
+    let out = exits(&Home::new(), "ca extend --help", 0).out;
+    assert!(out.contains("banister ca extend prod") && !out.contains("banister ca rotate"), "{out}");
+}

@@ -289,3 +289,13 @@ fn the_check_finds_what_is_wrong_before_any_change() {
         assert_found(&desk, Block, Code::VirtualIpLost, "10.10.33.99").await;
     });
 }
+
+#[test]
+fn a_removed_master_that_holds_the_address_is_not_a_problem_of_vrrp() {
+    in_still_time(async {
+        let desk = without_new_master(&replacing_the_holder(scenario(BOTH, false)));
+        edit(&desk, "master01", KEEPALIVED, "        10.10.33.38\n", "");
+        desk.practice.with(|world| balancers::load(world, &HostName::new("master01"), Program::Keepalived, None));
+        assert_found(&desk, Severity::Warn, Code::VirtualIpTwice, "Run `banister apply").await;
+    });
+}

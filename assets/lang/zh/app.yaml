@@ -173,3 +173,4 @@
 "Make the CAs last ten more years": "将 CA 延期到十年后"
 "Begin to replace all keys, and pause after the first round": "开始更换所有密钥，并在第一轮后暂停"
 "Replace only the key that signs tokens": "只更换签发 token 的密钥"
+"cannot add {name} at {address}: {other} at {taken} has the same name or address; choose a different one": "无法添加 {name}（{address}）：{other}（{taken}）的名称或地址与它相同；请换一个"

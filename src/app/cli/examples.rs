@@ -1,9 +1,10 @@
 //! The examples at the top of each help page.
 
-/// The section for a subcommand, or for the program itself.
-pub(super) fn of(command: &str) -> String {
+/// The section for a subcommand, or for the program itself. A command in a `group`, such as `ca`, gets those of the
+/// group's examples that use it.
+pub(super) fn of(command: &str, group: Option<&str>) -> String {
     let example = |purpose: &str, arguments: &str| format!("  # {purpose}\n  banister {arguments}");
-    let examples = match command {
+    let mut examples = match group.unwrap_or(command) {
         "practice" => vec![
             example(trs!("Add two masters to a simulated cluster"), "practice"),
             example(trs!("Replace a dead master, one step at a time"), "practice dead-master --step"),
@@ -86,5 +87,8 @@ pub(super) fn of(command: &str) -> String {
             example(trs!("Preview the replacement of a master"), "replace prod master03 master04=10.0.0.14 --dry-run"),
         ],
     };
+    if let Some(group) = group {
+        examples.retain(|example| example.contains(&format!("banister {group} {command} ")));
+    }
     format!("{}\n{}", trs!("Examples:"), examples.join("\n"))
 }

@@ -26,10 +26,10 @@ pub(super) fn with_help(command: Command) -> Command {
     translated(command)
 }
 
-/// The commands of a `group`, such as `ca`, share its examples.
+/// `group` is the parent command, such as `ca`.
 fn arranged(command: Command, group: Option<&str>) -> Command {
-    let name = group.unwrap_or(command.get_name()).to_owned();
-    let examples = examples::of(&name);
+    let name = command.get_name().to_owned();
+    let examples = examples::of(&name, group);
     let group = (name != "banister").then_some(name.as_str());
     let file = if command.get_name() == "replay" { "FILE" } else { "CLUSTER" };
     command

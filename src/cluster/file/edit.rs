@@ -46,9 +46,9 @@ struct Replacement {
 }
 
 impl Edit {
-    /// Reads `NAME ADDRESS`, once or several times.
+    /// Reads `NAME ADDRESS` or `NAME=ADDRESS`, once or several times.
     pub fn adding(typed: &str, remove: Option<HostName>) -> Option<Self> {
-        let words: Vec<_> = typed.split([' ', ',', '，']).filter(|word| !word.is_empty()).collect();
+        let words: Vec<_> = typed.split([' ', '=', ',', '，']).filter(|word| !word.is_empty()).collect();
         let host = |pair: &[&str]| Self::new_host(pair[0], pair.get(1)?);
         let add: Vec<_> = words.chunks(2).map(host).collect::<Option<_>>()?;
         (!add.is_empty()).then_some(Self { add, remove: Vec::from_iter(remove), endpoint: None })
@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn a_master_is_replaced_in_each_style_of_yaml_and_comments_stay() {
-        let edit = Edit::adding("m3 10.0.0.3, m4 10.0.0.4", Some(HostName::new("m2"))).unwrap();
+        let edit = Edit::adding("m3 10.0.0.3, m4=10.0.0.4", Some(HostName::new("m2"))).unwrap();
         for masters in [
             "\n  - { name: m1, address: 10.0.0.1 } # 一号\n  - { address: 10.0.0.2, name: m2 } # old",
             "\n- name: m1\n  address: 10.0.0.1\n- name: m2 # old\n  address: 10.0.0.2\n  ssh:\n    port: 23",

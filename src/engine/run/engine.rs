@@ -52,6 +52,8 @@ pub struct Engine {
     pub mark: Option<Mark>,
     /// Number of undo actions that this run has completed.
     pub undone_actions: usize,
+    /// The summary of a successful run that concludes earlier runs of the same command. It replaces the count of steps.
+    pub conclusion: Option<String>,
     pub advisor: Option<Arc<dyn super::Advisor>>,
 }
 
@@ -105,7 +107,9 @@ impl Engine {
         if let Err(error) = self.check_ending(RECOVERS).await {
             return Err(self.report_refusal(&error).because(tr!("all steps ran, but {why}", why = summary(&error))));
         }
-        let why = if steps.is_empty() {
+        let why = if let Some(conclusion) = &self.conclusion {
+            conclusion.clone()
+        } else if steps.is_empty() {
             trs!("nothing to do").into()
         } else if changed == 0 {
             tr!("nothing to do: the only step was already done"

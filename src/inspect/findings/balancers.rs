@@ -101,13 +101,25 @@ impl Rules<'_, '_> {
         if ip.holders.len() > 1 {
             // A removal stops the program on its host.
             let stay = ip.holders.iter().filter(|host| !self.leaves(host)).count();
+            let fix = if stay > 1 {
+                tr!(
+                    "Compare `unicast_peer`, `virtual_router_id` and `auth_pass` on these hosts, and allow VRRP (IP protocol 112) in their firewalls."
+                )
+            } else {
+                tr!(
+                    "Run `banister apply {file}`: it makes the removed master release the address. Leave the VRRP settings unchanged.",
+                    file = self.view.cluster.argument()
+                )
+            };
             self.view.on(None).add(
                 Code::VirtualIpTwice,
                 if self.changes && stay > 1 { Severity::Block } else { Severity::Warn },
                 tr!("several hosts hold the virtual IP {address}: {hosts}", address, hosts = names(&ip.holders)),
-                trs!("These hosts do not receive each other's advertisements, so connections to this address fail \
-                     intermittently."),
-                trs!("Compare `unicast_peer`, `virtual_router_id` and `auth_pass` on these hosts, and allow VRRP (IP protocol 112) in their firewalls."),
+                trs!(
+                    "These hosts do not receive each other's advertisements, so connections to this address fail \
+                     intermittently."
+                ),
+                fix,
             );
         }
     }

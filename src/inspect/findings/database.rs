@@ -3,7 +3,10 @@
 use super::{Code, View};
 use crate::{
     inspect::{Database, Observed, Remedy, Severity},
-    remote::etcd::{Alarm, Version},
+    remote::{
+        clean,
+        etcd::{Alarm, Membership, Version},
+    },
 };
 
 /// The lowest versions from which etcd supports an upgrade to the next minor version.
@@ -13,7 +16,7 @@ pub(super) fn check(view: &View<'_>, observed: &Observed) {
     let Some(etcd) = view.etcd else { return };
     // The alarm has the same fix.
     if !etcd.alarms.iter().any(Alarm::is_no_space) {
-        check_size(view, &observed.databases());
+        check_size(view, etcd, &observed.databases());
     }
     if let Some(lowest) = etcd.lowest_version() {
         check_upgrade(view, lowest);
@@ -21,7 +24,7 @@ pub(super) fn check(view: &View<'_>, observed: &Observed) {
 }
 
 /// One finding for all members: they fill up together.
-fn check_size(view: &View<'_>, databases: &[Database]) {
+fn check_size(view: &View<'_>, etcd: &Membership, databases: &[Database]) {
     let percent = view.cluster.thresholds.db_percent;
     let Some(fullest) = databases.iter().filter(|db| db.reaches(percent.warning)).max_by_key(|db| db.percent()) else {
         return;
@@ -31,8 +34,28 @@ fn check_size(view: &View<'_>, databases: &[Database]) {
         if fullest.reaches(percent.blocker) { Severity::Block } else { Severity::Warn },
         fullest.to_string(),
         trs!("At 100 %, etcd refuses writes. Old revisions and free pages also count toward the quota."),
-        trs!("Run `banister defrag`: it shows which resources fill the database, and frees up space."),
+        how_to_free_space(etcd),
     );
+}
+
+/// A defragmentation requires that all members are running voters, so the advice begins with what would block it.
+pub(super) fn how_to_free_space(etcd: &Membership) -> String {
+    if etcd.leader().is_none() {
+        return tr!("Bring back etcd's quorum first. Then run `banister defrag` to free up space.");
+    }
+    if !etcd.alarms.iter().all(Alarm::is_no_space) {
+        return tr!("Resolve etcd's other alarm first. Then run `banister defrag` to free up space.");
+    }
+    let Some(member) = etcd.members.iter().find(|member| member.learner || !member.in_quorum()) else {
+        return tr!("Run `banister defrag`: it shows which resources fill the database, and frees up space.");
+    };
+    let id = format!("{:x}", member.id);
+    let name = if member.started() { clean::line(&member.name) } else { id.clone() };
+    tr!(
+        "Make sure that {name} is a running voter, or remove it with `etcdctl member remove {id}`. Then run `banister defrag` to free up space.",
+        name,
+        id
+    )
 }
 
 fn check_upgrade(view: &View<'_>, lowest: Version) {

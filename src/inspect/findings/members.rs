@@ -329,14 +329,12 @@ fn check_alarms(view: &View<'_>, etcd: &Membership) {
     for alarm in &etcd.alarms {
         let member = etcd.members.iter().find(|m| m.id == alarm.member);
         let fix = match alarm.kind.as_str() {
-            "NOSPACE" => trs!("Run `banister defrag`: it shows which resources fill the database, and frees up space."),
-            "CORRUPT" => trs!(
+            "NOSPACE" => super::database::how_to_free_space(etcd),
+            "CORRUPT" => tr!(
                 "Do not add masters. Back up the data directories, find the member whose data differs, and replace it. Then run `etcdctl alarm disarm`."
             ),
-            _ => trs!(
-                "Look up the alarm in etcd's documentation and fix the cause. Run `etcdctl alarm disarm` only \
-                 if `etcdctl alarm list` shows no CORRUPT: it clears all alarms."
-            ),
+            _ => tr!("Look up the alarm in etcd's documentation and fix the cause. Run `etcdctl alarm disarm` only \
+                 if `etcdctl alarm list` shows no CORRUPT: it clears all alarms."),
         };
         view.on(member.and_then(|m| owner(view.cluster, m)))
             .fixed_by((alarm.kind == "NOSPACE").then_some(Remedy::Defrag))

@@ -188,11 +188,7 @@ impl Search<'_> {
         let endpoint_on = self.endpoint_on();
         let mut survivors = self.survivors.to_vec();
         survivors.sort_by_key(|one| {
-            (
-                chosen.source.place.host() != Some(one.host()),
-                !one.has_apiserver(),
-                endpoint_on.as_ref() != Some(one.host()),
-            )
+            (chosen.source.place.host() != Some(one.host()), !one.has_apiserver(), !endpoint_on.contains(one.host()))
         });
         let latest = sources.iter().find(|source| !source.members().is_empty());
         let lost = find_lost(file, self.remote, &survivors, latest.map_or(&[], Source::members)).await;
@@ -250,16 +246,15 @@ impl Search<'_> {
     }
 
     /// The restored ConfigMaps can name a removed master, which counts only if a kubelet still uses it.
-    fn endpoint_on(&self) -> Option<HostName> {
+    fn endpoint_on(&self) -> Vec<HostName> {
         let Checked { cluster, observed, .. } = self.checked;
-        cluster
-            .masters
-            .all()
-            .find(|node| {
-                SingleEndpoint::on(cluster, observed, node)
-                    .is_some_and(|single| node.role != crate::cluster::Role::Removed || !single.nodes.is_empty())
-            })
-            .map(|node| node.name.clone())
+        let single = cluster.masters.all().find(|node| {
+            SingleEndpoint::on(cluster, observed, node)
+                .is_some_and(|single| node.role != crate::cluster::Role::Removed || !single.nodes.is_empty())
+        });
+        // A DNS name can lead to several masters that are all lost.
+        let masters = single.map_or_else(|| SingleEndpoint::removed_masters(cluster, observed), |node| vec![node]);
+        masters.into_iter().map(|node| node.name.clone()).collect()
     }
 
     /// Of a restore whose data is in place.

@@ -62,7 +62,7 @@ impl Recovery {
             chosen: None,
             adjustments: Adjustments::default(),
             ends_quorum: true,
-            endpoint_on: None,
+            endpoint_on: Vec::new(),
         })
     }
 }

@@ -1,6 +1,7 @@
 //! What a restore finds: the masters that are left, each copy of etcd's data, and earlier restores. [`examine`] follows the
 //! decision tree of `docs/restore.md`.
 
+mod aftermath;
 mod bolt;
 mod candidate;
 mod changes;

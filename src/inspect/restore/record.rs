@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use crate::{
     backups::Point,
     cluster::{BackupName, Cluster, Node, Role},
-    inspect::{Code, Finding, Observed, Remedy, Severity, owner::member_of},
-    remote::{Reader, RemoteError, clean, etcd::Membership, script::processes::Program},
+    inspect::{Code, Finding, Remedy, Severity, owner::member_of},
+    remote::{Reader, RemoteError, clean, etcd::Membership},
 };
 
 /// Of the procedure, in the names of its backup directories.
@@ -135,52 +135,6 @@ impl LastRestore {
         }
         remarks
     }
-
-    /// Says what is left of it, and which masters have returned with their old data.
-    pub(in crate::inspect) async fn add_findings(&self, cluster: &Cluster, remote: &Reader, observed: &mut Observed) {
-        let mut findings = Vec::new();
-        let mut all_serve = true;
-        for node in cluster.etcd().target() {
-            let Some(seen) = observed.host(&node.name) else { continue };
-            all_serve &= !self.record.stopped.contains(&node.address) || seen.components.runs(Program::Apiserver);
-            if self.record.lost.contains(&node.address)
-                && let Ok(Some(data)) = remote.on(&node.name).etcd_data(&cluster.layout(node).etcd).await
-                && data.member.is_some_and(|member| member.cluster != self.record.cluster)
-            {
-                findings.push(returned(node));
-            }
-        }
-        if !self.is_complete {
-            let finding = Finding::block(
-                None,
-                trs!("an etcd restore is not complete"),
-                trs!("The masters that the restore stopped must not start with their old data."),
-                trs!("Continue it with `banister restore`."),
-            );
-            // With expired certificates, only a renewal can help a restore that has no undo any more.
-            let needs_renewal =
-                self.has_api && observed.findings.iter().any(|finding| finding.code == Code::CertExpired);
-            let severity = if all_serve || needs_renewal { Severity::Warn } else { Severity::Block };
-            findings.push(Finding {
-                code: Code::RestoreUnfinished,
-                remedy: Some(Remedy::Restore),
-                severity,
-                ..finding
-            });
-        }
-        // Their fixes would start old members, or take the restored one for the wrong one.
-        let follows = |finding: &mut Finding| {
-            let kind = finding.code.word().split('.').next().unwrap_or_default();
-            finding.severity > Severity::Info
-                && (["etcd", "api", "node", "manifest"].contains(&kind) || Code::OUTAGES.contains(&finding.code))
-        };
-        if let Some(cause) = findings.iter_mut().find(|finding| finding.severity == Severity::Block) {
-            for effect in observed.findings.extract_if(.., follows) {
-                cause.explain(effect);
-            }
-        }
-        observed.findings.splice(0..0, findings);
-    }
 }
 
 fn left_out(node: &Node) -> Finding {
@@ -191,17 +145,4 @@ fn left_out(node: &Node) -> Finding {
         trs!("Add new masters, or apply the cluster file to delete its node. Then delete its entry."),
     );
     Finding { code: Code::RestoreLostMaster, remedy: Some(Remedy::Apply), severity: Severity::Warn, ..finding }
-}
-
-fn returned(node: &Node) -> Finding {
-    let finding = Finding::block(
-        Some(&node.name),
-        trs!("is back online with its data from before the restore"),
-        trs!(
-            "The restored etcd cluster rejects it. But if other old members are running, its apiserver may \
-             serve the old data."
-        ),
-        trs!("Power it off, or rejoin it with `banister restore`."),
-    );
-    Finding { code: Code::RestoreOldMember, remedy: Some(Remedy::Restore), ..finding }
 }

@@ -25,8 +25,8 @@ pub struct Recovery {
     pub adjustments: Adjustments,
     /// Whether an etcd that it stops may have quorum.
     pub ends_quorum: bool,
-    /// The master without which the kubelets cannot reach the API.
-    pub endpoint_on: Option<HostName>,
+    /// The masters without which the kubelets cannot reach the API.
+    pub endpoint_on: Vec<HostName>,
     /// In seconds since the epoch.
     pub began: i64,
 }
@@ -79,6 +79,6 @@ impl Recovery {
 
     /// Whether the kubelets can reach the API when these masters serve.
     pub fn has_endpoint(&self, serving: &[Survivor]) -> bool {
-        self.endpoint_on.as_ref().is_none_or(|host| serving.iter().any(|survivor| survivor.host() == host))
+        self.endpoint_on.is_empty() || serving.iter().any(|survivor| self.endpoint_on.contains(survivor.host()))
     }
 }

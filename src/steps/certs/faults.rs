@@ -86,7 +86,10 @@ pub(super) fn is_api_broken(cx: &Ctx, node: &Node) -> bool {
     let Some(seen) = cx.observed.host(&node.name).filter(|_| node.role == Role::Existing) else { return false };
     let servers = seen.components.get(Program::Apiserver).and_then(|api| api.flag("etcd-servers"));
     let has_one_etcd = servers.is_some_and(|servers| !servers.contains(','));
+    let is_restoring = cx.observed.last_restore.as_ref().is_some_and(|last| !last.is_complete);
     stays_down(cx, node, Program::Apiserver)
+        // Only the restore starts an apiserver that it has stopped.
+        || (is_restoring && !seen.components.runs(Program::Apiserver))
         || (has_one_etcd && stays_down(cx, node, Program::Etcd))
         || changed_address(cx, node).is_some()
         || lacks_quorum(cx)

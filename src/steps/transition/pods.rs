@@ -85,7 +85,7 @@ impl StepOn<Cluster> for RestartPods {
         if !due.is_empty() {
             Probe::Todo(tr!("not restarted yet: {names}", names = some_of(due)))
         } else if late.is_empty() {
-            Probe::Done(tr!("all affected workloads have restarted"))
+            Probe::Done(tr!("no workload is waiting for a restart"))
         } else if self.waits() {
             Probe::Todo(not_ready(late))
         } else {

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     banister::BINARY,
-    hosts::{Lab, say},
+    hosts::{Lab, say, wait_for},
 };
 
 const PKI: &str = "/etc/kubernetes/pki";
@@ -157,4 +157,24 @@ fn reported_on_three_masters() {
     let own_key = format!("master02@foreign-key:{PKI}/sa.key+foreign-public:{PKI}/sa.pub+reboot");
     let (bench, outages) = chosen("3", vec!["master03@truncate-database:data".into(), own_key]);
     assert_goals(&run(&bench, &outages), 100, 100);
+}
+
+#[test]
+#[ignore = "takes 5 minutes"]
+fn the_last_of_three_masters_has_expired_certificates() {
+    let bench = cluster("--kubeadm", "3");
+    let lab = &bench.lab;
+    lab.lab(["expire"]);
+    lab.lab(["kill", "master02"]);
+    lab.lab(["kill", "master03"]);
+    let repair = ["repair", "--no-tui", "--auto-approve=all", "--powered-off=master02,master03"];
+    let ran = bench.desk.run(&repair, &lab.cluster_file());
+    say(&ran.said);
+    ran.with_code(0).saying("the repair is complete");
+    // The judge's own credential has expired with the others, and the lost nodes take a while to become NotReady.
+    bench.call("master01", "cp /etc/kubernetes/admin.conf $STATE");
+    wait_for("a working master", Duration::from_mins(2), || {
+        let wrong = bench.call("master01", "judge 1");
+        if wrong.is_empty() { Ok(()) } else { Err(wrong) }
+    });
 }

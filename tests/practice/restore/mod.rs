@@ -1,5 +1,6 @@
 //! `banister restore`. The [`referee`] judges each command of these tests by the state of the simulator.
 
+mod advice;
 mod afterwards;
 mod blocked;
 mod command;

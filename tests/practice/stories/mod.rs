@@ -263,6 +263,34 @@ fn an_expired_certificate_is_not_rolled_out_to_the_apiservers() {
     assert!(played.wrong.is_none() && played.commands[&24].must_succeed, "{played}");
 }
 
+/// In these stories, certificates are due during a restore, or etcd is full while members are down.
+#[test]
+fn advice_begins_with_what_would_block_its_command() {
+    for seed in [32, 133, 241] {
+        let played = play(&generate::story(seed));
+        assert!(played.wrong.is_none(), "{played}");
+    }
+}
+
+#[test]
+fn a_stopped_join_continues_after_kubeadm_has_replaced_the_key_of_the_administrator() {
+    let played = play(&generate::story(250));
+    assert!(played.wrong.is_none() && played.commands[&10].must_succeed, "{played}");
+}
+
+#[test]
+fn a_renewal_during_a_stopped_join_can_be_undone_after_the_join() {
+    let played = play(&generate::story(637));
+    assert!(played.wrong.is_none() && played.commands[&9].ended.ending == Ending::Done, "{played}");
+}
+
+/// The endpoint's name has two addresses, and both belong to lost masters.
+#[test]
+fn a_restore_does_not_wait_for_kubelets_that_know_only_lost_masters() {
+    let played = play(&generate::story(607));
+    assert!(played.wrong.is_none() && played.has_restored(), "{played}");
+}
+
 #[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {

@@ -14,6 +14,8 @@ pub(super) struct Recap {
     cluster: Arc<Cluster>,
     /// Whether another round of the same procedure follows, which then says what to do next.
     is_continued: bool,
+    /// Whether this is the last round, after others have changed the cluster.
+    concludes: bool,
     is_simulated: bool,
     started: Vec<StepId>,
     results: Vec<String>,
@@ -26,6 +28,7 @@ impl Recap {
             task,
             cluster: prepared.cx.cluster.clone(),
             is_continued,
+            concludes: prepared.conclusion.is_some(),
             is_simulated,
             started: Vec::new(),
             results: Vec::new(),
@@ -48,7 +51,7 @@ impl Recap {
 
     pub fn lines(&self, outcome: Outcome) -> Vec<String> {
         // A part of another command leaves the conclusion to that command.
-        if !self.has_started() || self.task.goal.profile().listing == Listing::Never {
+        if !(self.has_started() || self.concludes) || self.task.goal.profile().listing == Listing::Never {
             return Vec::new();
         }
         let results = self.results.iter().filter(|_| outcome == Outcome::Done);
