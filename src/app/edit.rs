@@ -50,14 +50,16 @@ fn conflict(cluster: &Cluster, edit: &Edit) -> Option<String> {
     let staying = cluster.hosts().filter(|node| node.role != Role::Removed && !edit.remove.contains(&node.name));
     let mut known: Vec<_> = staying.map(|node| (&node.name, &node.address)).collect();
     for (name, address) in &edit.add {
-        if let Some((other, taken)) = known.iter().find(|(other, taken)| *other == name || *taken == address) {
+        if let Some((other, _)) = known.iter().find(|(_, taken)| *taken == address) {
             return Some(tr!(
-                "cannot add {name} at {address}: {other} at {taken} has the same name or address; choose a different one",
+                "cannot add {name}: {other} has the same address, {address}; choose a different one",
                 name,
-                address,
                 other,
-                taken
+                address
             ));
+        }
+        if known.iter().any(|(other, _)| *other == name) {
+            return Some(tr!("cannot add {name}: another host has the same name; choose a different one", name));
         }
         known.push((name, address));
     }
@@ -125,7 +127,7 @@ mod tests {
         let hosts = Hosts::Real(Arc::new(file::load(&path).unwrap()));
         for typed in ["m2 10.0.0.1", "m1 10.0.0.2", "m2 10.0.0.2, m3 10.0.0.2"] {
             let error = preview(&hosts, &Edit::adding(typed, None).unwrap()).err().unwrap();
-            assert!(error.contains("has the same name or address") && !error.contains("line"), "{error}");
+            assert!(error.contains("has the same") && !error.contains("line"), "{error}");
         }
         let change = preview(&hosts, &Edit::adding("m2 10.0.0.2", None).unwrap()).unwrap().1.unwrap();
         assert_eq!(fs::read_to_string(&path).unwrap(), text);

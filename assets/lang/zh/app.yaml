@@ -173,4 +173,5 @@
 "Make the CAs last ten more years": "将 CA 延期到十年后"
 "Begin to replace all keys, and pause after the first round": "开始更换所有密钥，并在第一轮后暂停"
 "Replace only the key that signs tokens": "只更换签发 token 的密钥"
-"cannot add {name} at {address}: {other} at {taken} has the same name or address; choose a different one": "无法添加 {name}（{address}）：{other}（{taken}）的名称或地址与它相同；请换一个"
+"cannot add {name}: {other} has the same address, {address}; choose a different one": "无法添加 {name}：{other} 已使用地址 {address}；请换一个地址"
+"cannot add {name}: another host has the same name; choose a different one": "无法添加 {name}：已有同名的主机；请换一个名称"
