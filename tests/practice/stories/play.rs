@@ -236,10 +236,7 @@ impl Site {
         let has_restored = matches!(command.verb, Verb::Restore { .. }) && etcd_id() != etcd_before;
         let told = Told { ended, has_changed: attendant.has_changed(), must_succeed, has_restored };
         self.has_one_history &= !has_restored;
-        // The last step of a join has no undo of its own, so an undo would concern an earlier change.
-        let only_ends_join =
-            attendant.has_approved_step("kubeadm.ready") && !attendant.has_approved_step("kubeadm.etcd");
-        self.can_undo = (must_succeed && !only_ends_join && self.has_undo(command, &told)).then_some(command.from);
+        self.can_undo = (must_succeed && self.has_undo(command, &told)).then_some(command.from);
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
         let worse = health.worse(&now, &self.left(&command.verb, &attendant));
