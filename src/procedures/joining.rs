@@ -102,7 +102,7 @@ pub(super) fn join_etcd_as_unit(cx: &Ctx, steps: &mut Steps) {
         steps.on_host(node, host::prepare::PrepareHost);
         if !cx.has_own_certs() && copy::copied::holds_etcd(cx) {
             steps.on_host_as(&copy::packages::EARLY, node, copy::packages::Packages);
-            steps.on_host_as(&copy::trees::EARLY, node, copy::trees::Trees);
+            steps.on_host_as(&copy::trees::EARLY, node, copy::trees::Trees::Unused);
         }
         steps.on_host(node, etcd::install::Install);
     }
@@ -134,7 +134,9 @@ fn install_by_copying(cx: &Ctx, clients: &Clients, list: &MasterList, steps: &mu
     for node in new {
         if !copy::copied::holds_etcd(cx) {
             steps.on_host(node, copy::packages::Packages);
-            steps.on_host(node, copy::trees::Trees);
+            steps.on_host(node, copy::trees::Trees::Unused);
+        } else if copy::trees::are_in_use(cx, node) {
+            steps.on_host(node, copy::trees::Trees::InUse);
         }
         steps.on_host(node, copy::addresses::Addresses);
         if kube.units.all().next().is_some() {

@@ -2,6 +2,7 @@
 
 mod backup;
 mod batches;
+mod changed_source;
 mod defrag;
 mod discover;
 mod drills;

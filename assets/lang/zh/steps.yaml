@@ -858,3 +858,5 @@
 "{path} does not have the content that an earlier step writes": "{path} 还没有前面步骤应写入的内容"
 "the repair is complete": "修复已完成"
 "Wipe {host} before you reuse it, unless you already have: a removed master keeps the cluster's keys.": "如果尚未清除 {host}，请在重新使用前清除：已移除的 master 仍保留着集群的密钥。"
+"etcd already uses {root}, so banister only updates regular files there.": "etcd 已在使用 {root}，因此 banister 只更新其中的普通文件。"
+"Create or remove these paths so that they match {source}, then run again.": "请创建或删除这些路径，使其与 {source} 一致，然后重新运行。"

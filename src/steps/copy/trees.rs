@@ -2,7 +2,10 @@
 
 use super::{copied, host_checks};
 use crate::{
-    actions::tree::CopyTree, inspect::parity::copied::NODENAME, remote::script::tree::Listing, steps::prelude::*,
+    actions::{copy::CopyFile, tree::CopyTree},
+    inspect::parity::copied::NODENAME,
+    remote::script::tree::{Entry, Listing},
+    steps::prelude::*,
 };
 
 pub const ABOUT: About = About::new("kube.trees", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -10,6 +13,8 @@ pub const ABOUT: About = About::new("kube.trees", Risk::Reversible, EtcdNeed::Ca
 pub const EARLY: About = ABOUT.renamed("etcd.trees");
 /// Used instead of `ABOUT.kind` in the backup path of Calico's nodename file; `preview` says why.
 const KEPT_NODENAME: &str = "kube.nodename";
+/// The same for the files that are updated in place.
+const KEPT_FILES: &str = "kube.updated";
 
 /// Free space needed in addition to the copies, in bytes.
 const MARGIN: u64 = 64 << 20;
@@ -17,7 +22,19 @@ const MARGIN: u64 = 64 << 20;
 /// Maximum number of paths in a message.
 const NAMED: usize = 4;
 
-pub struct Trees;
+#[derive(PartialEq, Eq)]
+pub enum Trees {
+    /// Those that can be replaced as a whole.
+    Unused,
+    /// The one that the new master's etcd already uses. This is a step of its own: if the first one ran again, an undo
+    /// would reach it before it has removed the member.
+    InUse,
+}
+
+/// Whether an earlier run has started etcd with files in the copied directories.
+pub fn are_in_use(cx: &Ctx, node: &Node) -> bool {
+    copied::holds_etcd(cx) && cx.observed.member(&cx.cluster, node).is_some_and(|member| member.status.is_ok())
+}
 
 /// A directory of the source master, compared with the new master's.
 struct Tree {
@@ -25,6 +42,8 @@ struct Tree {
     source: Listing,
     /// Paths that differ on the new master.
     wrong: Vec<PathBuf>,
+    /// Whether the new master's etcd has joined with files in this directory, which therefore must not be replaced.
+    is_in_use: bool,
 }
 
 /// Calico's file with the node name.
@@ -48,6 +67,37 @@ impl Tree {
         self.source.values().map(|e| e.size).sum()
     }
 
+    /// Blocks on the differences of a directory in use that a copy of single files does not resolve.
+    fn blocker(&self, cx: &Ctx, node: &Node) -> Option<Finding> {
+        let others = self.wrong.iter().filter(|path| !self.source.get(*path).is_some_and(Entry::is_file));
+        let paths: Vec<_> = others.take(NAMED).map(|path| self.root.join(path).display().to_string()).collect();
+        (self.is_in_use && !paths.is_empty()).then(|| {
+            Finding::block(
+                Some(&node.name),
+                tr!("missing or different: {lacking}", lacking = join(paths)),
+                tr!(
+                    "etcd already uses {root}, so banister only updates regular files there.",
+                    root = self.root.display()
+                ),
+                tr!(
+                    "Create or remove these paths so that they match {source}, then run again.",
+                    source = cx.source().name
+                ),
+            )
+        })
+    }
+
+    /// Copies the files that have changed on the source master since an earlier run copied the directory.
+    async fn update(&self, cx: &Ctx, host: &HostName, plan: &mut Plan) -> Result<()> {
+        let source = &cx.source().name;
+        for file in cx.on(source).stat_all(self.wrong.iter().map(|path| self.root.join(path)).collect()).await? {
+            let backup = cx.backup_path(KEPT_FILES, &file.path);
+            plan.add(CopyFile { secret: true, backup: Some(backup.clone()), ..cx.copy(&ABOUT, source, &file, host) });
+            plan.undo_run(host, Do::RestoreFile { path: file.path, backup });
+        }
+        Ok(())
+    }
+
     fn describe_wrong(&self) -> String {
         match self.wrong.first() {
             Some(first) if first.as_os_str().is_empty() => self.root.display().to_string(),
@@ -64,6 +114,10 @@ impl Tree {
 impl CopiedTrees {
     fn wrong(&self) -> impl DoubleEndedIterator<Item = &Tree> {
         self.trees.iter().filter(|t| !t.wrong.is_empty())
+    }
+
+    fn replaced(&self) -> impl DoubleEndedIterator<Item = &Tree> {
+        self.wrong().filter(|tree| !tree.is_in_use)
     }
 }
 
@@ -98,9 +152,11 @@ impl StepOn<Node> for Trees {
             )?;
             if !source.is_empty() {
                 let wrong = find_wrong(cx, &root, &source, &mine, running);
-                trees.push(Tree { root, source, wrong });
+                let is_in_use = are_in_use(cx, node) && !mine.is_empty() && root == cx.layout(cx.source()).kube.dir;
+                trees.push(Tree { root, source, wrong, is_in_use });
             }
         }
+        trees.retain(|tree| tree.is_in_use == (*self == Self::InUse));
         let path = Path::new(NODENAME);
         let theirs = cx.on(&cx.source().name).stat(path).await?;
         let nodename = if theirs.kind == FileKind::Absent {
@@ -131,8 +187,8 @@ impl StepOn<Node> for Trees {
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        let mut findings = Vec::new();
         let seen = self.read(cx, node).await?;
+        let mut findings: Vec<_> = seen.wrong().filter_map(|tree| tree.blocker(cx, node)).collect();
         let needed: u64 = seen.wrong().map(Tree::size).sum();
         let space = seen.trees.iter().map(|t| t.root.clone()).collect();
         let facts = cx.on(&node.name).facts(&[], space).await?;
@@ -158,7 +214,10 @@ impl StepOn<Node> for Trees {
     async fn preview(&self, cx: &Ctx, node: &Node, seen: CopiedTrees, plan: &mut Plan) -> Result<()> {
         let host = &node.name;
         let source = &cx.source().name;
-        for tree in seen.wrong() {
+        for tree in seen.wrong().filter(|tree| tree.is_in_use) {
+            tree.update(cx, host, plan).await?;
+        }
+        for tree in seen.replaced() {
             plan.add(CopyTree {
                 from: source.clone(),
                 to: host.clone(),
@@ -171,7 +230,7 @@ impl StepOn<Node> for Trees {
         }
         let name = Path::new(NODENAME);
         // If the directory of the file is replaced as a whole, the file must be written again.
-        let replaced = seen.wrong().any(|t| name.starts_with(&t.root));
+        let replaced = seen.replaced().any(|t| name.starts_with(&t.root));
         // First in the undo, because the restored directory can contain a nodename file of its own.
         if let Some(Nodename { theirs, right }) = &seen.nodename
             && (replaced || !right)
@@ -183,7 +242,7 @@ impl StepOn<Node> for Trees {
                 Edit::new(host, theirs.clone(), Content::Text(cx.cluster.node_name(node)), backup).spelled_out(),
             );
         }
-        for tree in seen.wrong().rev() {
+        for tree in seen.replaced().rev() {
             let kept = cx.backup_path(ABOUT.kind, &tree.root);
             plan.undo_run(host, Do::RestoreTree { path: tree.root.clone(), kept });
         }
