@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, HostList, HostName, Installed, Node, Role},
-    inspect::{NodeSeen, Ready},
+    inspect::{Component, NodeSeen, Ready, Runs},
     remote::{
         etcd::{Member, Membership},
         script::processes::Program,
@@ -51,6 +51,15 @@ impl Observed {
     /// State of a host; `None` if it could not be reached.
     pub fn host(&self, name: &HostName) -> Option<&HostSeen> {
         self.hosts.named(name).and_then(|h| h.seen.as_ref().ok())
+    }
+
+    /// Whether a host only runs etcd as a unit, so that an installed kubelet has no job there.
+    pub(super) fn has_spare_kubelet(&self, node: &Node) -> bool {
+        let Some(seen) = self.host(&node.name).filter(|_| node.role == Role::Etcd) else { return false };
+        let mut registered = self.nodes.iter().flat_map(|seen| &seen.nodes);
+        seen.components.get(Program::Etcd).is_some_and(|etcd| matches!(etcd.runs, Runs::Unit(_)))
+            && !seen.components.get(Program::Kubelet).is_some_and(Component::is_listening)
+            && !registered.any(|one| one.has_address(node.address))
     }
 
     /// The member of a host at the time of the preflight check.

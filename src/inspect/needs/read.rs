@@ -48,7 +48,8 @@ pub(in crate::inspect) async fn read_all(observed: &Observed, cluster: &Cluster,
             }
             _ => continue,
         }
-        reads.push(Box::pin(async move { (index, Reading { cluster, remote, node, seen }.all().await) }));
+        let reading = Reading { cluster, remote, node, seen, needs_kubelet: !observed.has_spare_kubelet(node) };
+        reads.push(Box::pin(async move { (index, reading.all().await) }));
     }
     side_by_side(reads).collect().await
 }
@@ -69,6 +70,7 @@ struct Reading<'a> {
     remote: &'a Reader,
     node: &'a Node,
     seen: &'a HostSeen,
+    needs_kubelet: bool,
 }
 
 impl Reading<'_> {
@@ -81,7 +83,7 @@ impl Reading<'_> {
         for program in POD_PROGRAMS.into_iter().chain([Program::Kubelet]) {
             let is_wanted = match program {
                 Program::Etcd => self.seen.etcd.is_some(),
-                Program::Kubelet => true,
+                Program::Kubelet => self.needs_kubelet,
                 _ => self.node.role == Role::Existing,
             };
             let has_port = |one: &&Component| one.listens_on(self.cluster.ports.etcd_client);
@@ -92,7 +94,7 @@ impl Reading<'_> {
         }
         self.add_administrators_files(&mut needs);
         let mut units: Vec<_> = needs.components.iter().filter_map(unit_name).collect();
-        units.extend(self.runtime_unit(components).await);
+        units.extend(self.runtime_unit(components).await.filter(|_| self.needs_kubelet));
         for _ in 0..DEPTH {
             self.read_files(&mut needs, &units).await?;
         }

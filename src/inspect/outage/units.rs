@@ -28,6 +28,9 @@ const RUNTIMES: [(Program, &str, &str); 3] = [
 
 impl Search<'_> {
     pub(super) async fn kubelet(&self) -> Option<Outage> {
+        if self.observed.has_spare_kubelet(self.node) {
+            return None;
+        }
         let usual = self.cluster.layout(self.node).kube.kubelet_unit();
         let Some(kubelet) = self.seen.components.get(Program::Kubelet) else {
             // On a master, the components include a stopped kubelet, unless it was never set up.
@@ -54,7 +57,8 @@ impl Search<'_> {
     /// something else is down, or if no runtime has a process.
     pub(super) async fn runtime(&self, has_outage: bool) -> Option<Outage> {
         let components = &self.seen.components;
-        if components.get(Program::Kubelet).is_none() && !has_outage {
+        let has_kubelet = components.get(Program::Kubelet).is_some() && !self.observed.has_spare_kubelet(self.node);
+        if !has_kubelet && !has_outage {
             return None;
         }
         let socket = self.runtime_socket().await;
