@@ -15,6 +15,8 @@ run() {
 
 # banister ignores empty lines. Writing one fails when its connection is closed.
 watch_banister() {
+  # Its last sleep outlives the script, and must not keep a file system busy.
+  cd / || return
   waited=0
   while echo >&2; do
     if [ "$waited" -ge "$limit" ]; then
