@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Home, address, cli::Command, commands::no_tui::Console, mistakes, paths};
 use crate::{
-    practice::{Scenario, ScenarioError},
+    practice::Scenario,
     remote::ssh::{Environment, is_host_name},
 };
 
@@ -23,11 +23,13 @@ pub(super) async fn scenario(command: &Command, target: &Path, console: &Console
         (None, Some(name)) if selects_scenario(command, name, console).await? => name,
         _ => return Ok(None),
     };
-    let unknown =
-        || ScenarioError::Unknown { name: name.into(), known: Scenario::names().collect::<Vec<_>>().join(", ") };
-    let scenario = Scenario::built_in(name)
-        .unwrap_or_else(|| Err(unknown()))
-        .map_err(|error| mistakes::scenario(name, Scenario::names()).unwrap_or_else(|| error.to_string()))?;
+    let unknown = || {
+        let known = Scenario::names().collect::<Vec<_>>().join(", ");
+        mistakes::scenario(name, Scenario::names()).unwrap_or_else(|| {
+            tr!("unknown scenario {name}; use {known}, or open a scenario file with `banister practice`", name, known)
+        })
+    };
+    let scenario = Scenario::built_in(name).ok_or_else(unknown)?.map_err(|error| error.to_string())?;
     console.mention(tr!("[practice] practice:{name} is a simulated cluster; no real host is read or changed", name));
     Ok(Some(scenario))
 }

@@ -88,7 +88,7 @@ fn find(text: &str, existing: &[Spellings]) -> Result<Vec<Block>> {
     if let Some(part) = rest.iter().find(|b| existing.iter().any(|o| b.lists(o))) {
         let absent = existing.iter().filter(|o| !part.lists(o)).filter_map(|o| o.first().cloned()).collect::<Vec<_>>();
         let why = tr!(
-            "upstream {name} lists some masters, but not {absent}; find out why and add them",
+            "upstream {name} lists some masters, but not {absent}; if you stopped their removal, finish or undo it; otherwise find out why and add them",
             name = part.name,
             absent = absent.join(", ")
         );

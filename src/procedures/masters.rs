@@ -206,7 +206,13 @@ impl Procedure for Masters {
             // A resumed replacement has removed the old master in an earlier run.
             let mut others = cluster.hosts().filter(|other| other.role != node.role);
             let is_reused = others.any(|other| other.address == node.address || other.name.plain() == host.plain());
-            (!is_reused && cluster.masters.target().any(changed)).then(|| tr!("Wipe {host} before you reuse it, unless you already have: a removed master keeps the cluster's keys.", host))
+            (!is_reused && cluster.masters.target().any(changed)).then(|| {
+                tr!(
+                    "Wipe {host} before you reuse it, unless you already have: a removed master keeps the \
+                     cluster's keys.",
+                    host
+                )
+            })
         };
         cluster.removed_hosts().filter(|node| cluster.rejoins(node).is_none()).filter_map(reminder).collect()
     }

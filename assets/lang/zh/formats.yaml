@@ -22,7 +22,7 @@
 "the file is larger than 1 MiB; split it": "文件大于 1 MiB；拆分该文件"
 "a quote is not closed; add the closing quote": "引号没有闭合；补上结尾的引号"
 "upstream {name} marks every master as down or backup; add the new masters manually": "upstream {name} 把所有 master 都标为 down 或 backup；手动添加新 master"
-"upstream {name} lists some masters, but not {absent}; find out why and add them": "upstream {name} 列出了部分 master，但没有 {absent}；查明原因并补上"
+"upstream {name} lists some masters, but not {absent}; if you stopped their removal, finish or undo it; otherwise find out why and add them": "upstream {name} 列出了部分 master，但没有 {absent}；如果中途停止了对它们的移除，请先完成或撤销；否则查明原因并补上"
 "no upstream in this file lists the masters; set `layout.kubernetes.nginx_conf` to the included file that does, or add the masters manually": "这个文件中没有列出各 master 的 upstream；把 `layout.kubernetes.nginx_conf` 设为含有其 include 文件，或手动添加各 master"
 "no upstream lists the masters; set `layout.kubernetes.nginx_conf` to the configuration file of the proxy": "没有列出各 master 的 upstream；把 `layout.kubernetes.nginx_conf` 设为代理的配置文件"
 "unexpected closing brace; fix the file": "多余的右花括号；修复该文件"
