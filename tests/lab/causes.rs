@@ -49,6 +49,10 @@ fn restore(lab: &Lab, host: &str) {
     lab.on(host, "cp /root/good/* /etc/kubernetes/manifests");
 }
 
+fn repair(operator: &Operator) {
+    operator.desk.run(&["repair", "--no-tui", "--auto-approve=all"], "prod".as_ref()).with_code(0);
+}
+
 /// Waits until each warning and blocker has all words of one of these lists. Returns the duration of that check.
 fn finds(lab: &Lab, operator: &Operator, code: i32, expected: &[&[&str]]) -> Duration {
     let address = format!("ops@{}:2222", lab.masters[0].address);
@@ -57,7 +61,7 @@ fn finds(lab: &Lab, operator: &Operator, code: i32, expected: &[&[&str]]) -> Dur
         let result: Value = ran.said.lines().find_map(|line| serde_json::from_str(line).ok()).ok_or(ran.last())?;
         let found = result["findings"].as_array().into_iter().flatten().filter(|f| f["severity"] != "info");
         // In this cluster, the endpoint is the first master.
-        let found = found.filter(|f| f["code"] != "api.one-master");
+        let found = found.filter(|f| f["code"] != "api.one-master" && f["code"] != "api.clients-one-master");
         let found: Vec<_> = found.map(Value::to_string).collect();
         let is_found = |words: &&[&str]| found.iter().any(|f| words.iter().all(|word| f.contains(word)));
         if ran.code == Some(code) && found.len() == expected.len() && expected.iter().all(is_found) {
@@ -81,15 +85,13 @@ fn several_faults_on_different_hosts(lab: &Lab, operator: &Operator) {
         0,
         &[
             &["scheduler.down", "master01", "kube-scheduler.yaml is not a valid pod"],
-            &["controller-manager.down", "master02", "-typo", "crictl pull"],
-            &["runtime.down", "master03", "systemctl start containerd"],
+            &["controller-manager.down", "master02", "-typo", "banister repair"],
+            &["runtime.down", "master03", "banister repair", "start containerd"],
             &["kubelet.down", "node01", "swap on is not supported", "swapoff"],
         ],
     );
-    restore(lab, "master01");
-    restore(lab, "master02");
-    lab.on("master03", "systemctl start containerd");
     lab.on("node01", "umount /proc/swaps; systemctl restart kubelet");
+    repair(operator);
     finds(lab, operator, 0, &[]);
 }
 
@@ -113,11 +115,12 @@ fn no_quorum(lab: &Lab, operator: &Operator) {
     for host in &MASTERS[1..] {
         lab.on(host, "mv /etc/kubernetes/manifests/etcd.yaml /root");
     }
-    let down = |host| ["etcd.pod-down", host, "/root/etcd.yaml"];
+    let down = |host| ["etcd.pod-down", host, "etcd.yaml is missing", "banister repair"];
     let took = finds(lab, operator, 4, &[&["etcd.no-quorum"], &down("master02"), &down("master03")]);
     assert!(took < Duration::from_secs(25), "no request to the API runs into its deadline: {took:?}");
+    repair(operator);
     for host in &MASTERS[1..] {
-        restore(lab, host);
+        lab.on(host, "cmp /root/good/etcd.yaml /etc/kubernetes/manifests/etcd.yaml");
     }
     finds(lab, operator, 0, &[]);
 }
