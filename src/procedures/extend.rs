@@ -1,5 +1,7 @@
 //! Gives the CAs a later expiry with the same keys, before or after they have expired.
 
+use std::sync::Arc;
+
 use futures::future::BoxFuture;
 
 use super::{
@@ -16,7 +18,7 @@ use crate::{
         Checked, Code, Finding, Observed, Remedy, Severity,
         transition::{ClusterCa, Work},
     },
-    steps::{Ctx, ca::extension, certs::hosts::now},
+    steps::{Ctx, ca::extension, certs::hosts::now, transition::Transition},
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,11 +27,13 @@ pub struct Extend {
     pub days: u16,
     /// Whether the applications' pods are left to the operator.
     pub only_system: bool,
+    /// See [`Transition::precedes_restore`].
+    pub precedes_restore: bool,
 }
 
 impl Default for Extend {
     fn default() -> Self {
-        Self { days: 3650, only_system: false }
+        Self { days: 3650, only_system: false, precedes_restore: false }
     }
 }
 
@@ -64,11 +68,17 @@ impl Procedure for Extend {
 
     fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
         Box::pin(async move {
+            let last_restore = checked.observed.last_restore.as_ref();
+            if last_restore.is_some_and(|last| last.waits_for_cas(&checked.cluster, &checked.observed)) {
+                Arc::make_mut(&mut checked.observed).findings.retain(|finding| finding.code != Code::RestoreUnfinished);
+            }
             let blocks = blocks(&checked.cluster, &checked.observed);
             let Some(cx) = context(checked, workplace, blocks) else { return Examination::default() };
-            examined(checked, Box::pin(extension::plan(&cx, self.days, self.only_system)).await, |transition| {
-                transition
-            })
+            let mut planned = Box::pin(extension::plan(&cx, self.days, self.only_system)).await;
+            if let Ok(Transition { precedes_restore, .. }) = &mut planned {
+                *precedes_restore = self.precedes_restore;
+            }
+            examined(checked, planned, |transition| transition)
         })
     }
 
@@ -111,6 +121,9 @@ impl Procedure for Extend {
     }
 
     fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        if self.precedes_restore {
+            return Vec::new();
+        }
         vec![
             tr!(
                 "Give the extended CA to laptops, CI, load balancers and the installer's directory: their copies keep the old expiry."

@@ -182,10 +182,11 @@ impl Repair {
                 // A renewal without etcd leaves restarts for a second one.
                 next.tried.retain(|attempt| !matches!((stage, attempt), (Stage::Restore, Attempt::Renew)));
                 let mut examination = self.begin(stage.clone(), checked, workplace).await;
-                examination.precedes_restore = matches!(agenda.0[..], [Stage::Renew, Stage::Restore, ..]);
+                examination.precedes_restore = agenda.prepares_restore();
                 next.completed.push(stage.title());
                 let notes = checked.observed.findings.iter().filter(|one| one.code == Code::TransitionNote);
-                next.follow_up.extend(notes.map(|note| format!("{}.", note.what)));
+                let notes = notes.map(|note| format!("{}.", note.what));
+                next.follow_up.extend(notes.filter(|note| !self.follow_up.contains(note)));
                 next.follow_up
                     .extend(examination.delegate.iter().flat_map(|goal| goal.afterwards(&checked.cluster, &|_| false)));
                 let why =
@@ -244,8 +245,9 @@ impl Repair {
             }
             Stage::Restore => return delegate(self.restore(checked).into(), checked, workplace).await,
             Stage::FollowAddresses => return delegate(super::FollowAddresses.into(), checked, workplace).await,
-            Stage::ExtendCas => {
-                let extension = super::Extend { only_system: true, ..super::Extend::default() };
+            Stage::PrepareCas | Stage::ExtendCas => {
+                let precedes_restore = matches!(stage, Stage::PrepareCas);
+                let extension = super::Extend { only_system: true, precedes_restore, ..super::Extend::default() };
                 return delegate(extension.into(), checked, workplace).await;
             }
             Stage::Defrag => return delegate(Defrag::default().into(), checked, workplace).await,

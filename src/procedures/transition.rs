@@ -127,7 +127,9 @@ impl Decision for Transition {
                 restart_readers(&restart::TOKENS, &self, steps);
             }
         }
-        conclude(&self, steps);
+        if !self.precedes_restore {
+            conclude(&self, steps);
+        }
     }
 }
 

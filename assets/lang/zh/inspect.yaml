@@ -1030,3 +1030,5 @@
 "Resolve etcd's other alarm first. Then run `banister defrag` to free up space.": "请先处理 etcd 的另一个告警，再运行 `banister defrag` 释放空间。"
 "Make sure that {name} is a running voter, or remove it with `etcdctl member remove {id}`. Then run `banister defrag` to free up space.": "请确保 {name} 是正在运行的 voter，或用 `etcdctl member remove {id}` 将其移除，然后运行 `banister defrag` 释放空间。"
 "Run `banister apply {file}`: it makes the removed master release the address. Leave the VRRP settings unchanged.": "运行 `banister apply {file}`：它会让已移除的 master 释放该地址。请勿修改 VRRP 设置。"
+"write valid CA certificates for the restore": "为恢复写入有效的 CA 证书"
+"Delete its `remove: true` from the cluster file, because only masters that stay are renewed. Then run `banister repair`.": "只有保留的 master 才会续期，请从集群文件中删除它的 `remove: true`，然后运行 `banister repair`。"

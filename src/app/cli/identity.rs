@@ -94,7 +94,7 @@ impl CaCommand {
 
     pub(in crate::app) fn goal(&self) -> Goal {
         match *self {
-            Self::Extend { days, skip_apps, .. } => Extend { days, only_system: skip_apps }.into(),
+            Self::Extend { days, skip_apps, .. } => Extend { days, only_system: skip_apps, ..Extend::default() }.into(),
             Self::Rotate { round, ref only, key_lost, skip_apps, .. } => {
                 let options =
                     Options { only: only.iter().copied().collect(), is_key_lost: key_lost, only_system: skip_apps };

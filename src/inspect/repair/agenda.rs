@@ -26,6 +26,8 @@ pub enum Stage {
         services: Vec<Service>,
     },
     FollowAddresses,
+    /// The part of an extension that needs no etcd. A restore needs valid CAs, and the rest of the extension follows it.
+    PrepareCas,
     ExtendCas,
     Renew,
     Restore,
@@ -45,6 +47,7 @@ pub enum Attempt {
     Restart(HostName, Program),
     Rejoin(HostName),
     FollowAddresses,
+    PrepareCas,
     ExtendCas,
     Renew,
     Restore,
@@ -80,13 +83,15 @@ impl Agenda {
         stuck.retain(|one| !tried.contains(&Attempt::Restart(one.host.clone(), one.program)));
         let wants = |remedy| problems.iter().flat_map(|one| one.with_causes()).any(|one| one.remedy == Some(remedy));
         let mut stages = vec![Stage::Mend { files, services }];
-        stages.extend(wants(Remedy::ExtendCas).then_some(Stage::ExtendCas));
+        let [first_of_cas, rest_of_cas] = if wants(Remedy::ExtendCas) { around_restore(checked) } else { [None, None] };
+        stages.extend(first_of_cas);
         stages.extend(wants(Remedy::Renew).then_some(Stage::Renew));
         stages.push(if members::needs_restore(checked) {
             Stage::Restore
         } else {
             Stage::Rejoin(members::to_rejoin(checked))
         });
+        stages.extend(rest_of_cas);
         stages.extend(wants(Remedy::Defrag).then_some(Stage::Defrag));
         // Any other change in the cluster file is not a repair.
         let only_rejoins = cluster.removed_hosts().map(|old| cluster.rejoins(old)).eq(cluster.new_hosts().map(Some));
@@ -96,6 +101,12 @@ impl Agenda {
             stages.push(Stage::Restart(stuck));
         }
         Self(stages)
+    }
+
+    /// Whether the first stage provides the certificates for a restore.
+    pub fn prepares_restore(&self) -> bool {
+        matches!(self.0.first(), Some(Stage::PrepareCas | Stage::ExtendCas | Stage::Renew))
+            && self.0.iter().any(|stage| matches!(stage, Stage::Restore))
     }
 
     /// The restarts that an interrupted repair can have left.
@@ -137,6 +148,19 @@ impl Agenda {
             };
         }
     }
+}
+
+/// The stages that extend the CAs before and after the restore, if one is needed.
+fn around_restore(checked: &Checked) -> [Option<Stage>; 2] {
+    let findings = || checked.observed.all_findings();
+    let has = |code| findings().any(|one| one.code == code && one.remedy == Some(Remedy::ExtendCas));
+    // Only a new restore restarts the whole control plane.
+    let continues = findings().any(|one| matches!(one.code, Code::RestoreUnfinished | Code::RestoreOldMember));
+    if !members::needs_restore(checked) || (continues && has(Code::CertExpired)) {
+        return [Some(Stage::ExtendCas), None];
+    }
+    let is_needed = !continues && (has(Code::CertExpired) || has(Code::TransitionUnfinished));
+    [is_needed.then_some(Stage::PrepareCas), Some(Stage::ExtendCas)]
 }
 
 async fn new_files(checked: &Checked, remote: &Reader, search: &BackupSearch<'_>, tried: &Tried) -> Vec<NewFile> {
@@ -183,6 +207,7 @@ impl Stage {
             }
             Self::Rejoin(nodes) => nodes.iter().map(|node| Attempt::Rejoin(node.name.clone())).collect(),
             Self::FollowAddresses => [Attempt::FollowAddresses].into(),
+            Self::PrepareCas => [Attempt::PrepareCas].into(),
             Self::ExtendCas => [Attempt::ExtendCas].into(),
             Self::Renew => [Attempt::Renew].into(),
             Self::Restore => [Attempt::Restore].into(),
@@ -203,6 +228,7 @@ impl Stage {
             }
             Self::Restart(services) => kicks(services).join(trs!("; then ")),
             Self::FollowAddresses => tr!("update etcd, certificates and settings for the new addresses"),
+            Self::PrepareCas => tr!("write valid CA certificates for the restore"),
             Self::ExtendCas => tr!("extend the CAs"),
             Self::Renew => tr!("renew the certificates"),
             Self::Restore => tr!("restore etcd from the best intact source"),
@@ -242,7 +268,7 @@ impl Stage {
             }
             Self::Restore => finding.remedy == Some(Remedy::Restore) || is_about_data(finding),
             Self::FollowAddresses => matches!(finding.remedy, Some(Remedy::FollowAddresses | Remedy::Restore)),
-            Self::ExtendCas => finding.remedy == Some(Remedy::ExtendCas),
+            Self::PrepareCas | Self::ExtendCas => finding.remedy == Some(Remedy::ExtendCas),
             Self::Renew => finding.remedy == Some(Remedy::Renew),
             Self::Defrag => finding.remedy == Some(Remedy::Defrag),
             Self::Reinstall => finding.remedy == Some(Remedy::Rejoin),

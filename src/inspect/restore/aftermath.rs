@@ -59,6 +59,18 @@ impl LastRestore {
         observed.findings.splice(0..0, findings);
     }
 
+    /// Whether the CAs have to be extended before the restore can end, and all reachable members have the restored data.
+    pub fn waits_for_cas(&self, cluster: &Cluster, observed: &Observed) -> bool {
+        let is_about_cas = |one: &Finding| {
+            one.remedy == Some(Remedy::ExtendCas) && matches!(one.code, Code::CertExpired | Code::TransitionUnfinished)
+        };
+        let data_of = |node: &Node| Some(observed.host(&node.name)?.etcd.as_ref()?.stored?.cluster);
+        let mut reached = cluster.etcd().target().filter(|node| observed.host(&node.name).is_some());
+        self.has_api
+            && observed.all_findings().any(is_about_cas)
+            && reached.all(|node| data_of(node) == Some(self.record.cluster))
+    }
+
     fn next(&self, cluster: &Cluster, observed: &Observed) -> Next {
         let is_of_worker = |finding: &Finding| {
             finding.host.as_ref().and_then(|host| cluster.node(host)).is_some_and(|node| node.role == Role::Worker)

@@ -166,11 +166,19 @@ async fn check_host(
     let in_use = seen
         .iter()
         .flat_map(|seen| seen.certificates.iter().chain(seen.etcd.iter().flat_map(|etcd| etcd.certs.values())));
-    let mut needed = in_use.filter(|file| !file.path.ends_with("kubelet.crt"));
+    // The control plane starts without kubelet's serving certificate, and without the leftover credentials of a join.
+    let unneeded = ["kubelet.crt", "bootstrap-kubelet.conf"];
+    let mut needed = in_use.filter(|file| unneeded.iter().all(|name| !file.path.ends_with(name)));
     if let Some(file) = needed.find(|file| file.cert.as_ref().is_ok_and(|cert| !cert.valid_at(recovery.began))) {
         block(
             tr!("the certificate in {path} has expired or is not valid yet", path = file.path.display()),
-            trs!("Run `banister repair`: it renews the certificates, and then restores etcd."),
+            if one.is_leaving {
+                trs!(
+                    "Delete its `remove: true` from the cluster file, because only masters that stay are renewed. Then run `banister repair`."
+                )
+            } else {
+                trs!("Run `banister repair`: it renews the certificates, and then restores etcd.")
+            },
         );
     }
     let written = recovery.chosen.as_ref().and_then(|chosen| chosen.source.contents.as_ref().ok()?.version);

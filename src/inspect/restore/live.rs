@@ -29,6 +29,7 @@ impl Recovery {
             }
             cluster.layouts.set(&node.name, layout);
             survivors.push(Survivor {
+                is_leaving: false,
                 node,
                 etcd: etcd?,
                 components,

@@ -20,6 +20,8 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Survivor {
     pub node: Node,
+    /// Whether the cluster file marks it for removal. A restore keeps it anyway.
+    pub is_leaving: bool,
     pub etcd: Component,
     pub components: Components,
     /// ID of the cluster in its data directory.
@@ -95,6 +97,7 @@ pub(super) async fn find_survivors(checked: &mut Checked, remote: &Reader) -> Re
         let stored = data.and_then(|data| Some(data.member?.cluster));
         survivors.push(Survivor {
             node: Node { role: Role::Existing, ..node.clone() },
+            is_leaving: node.role == Role::Removed,
             etcd,
             components,
             stored,

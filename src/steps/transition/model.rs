@@ -34,6 +34,8 @@ pub struct Transition {
     pub leftovers: Vec<String>,
     /// The clients of the API that banister does not restart.
     pub unrestarted: Vec<String>,
+    /// Whether it stays pending after the restart of the kubelets. The restore that follows restarts the control plane.
+    pub precedes_restore: bool,
     /// Whether it changes files that an earlier step of the same run writes.
     pub(super) is_second: bool,
     pub(super) reached: Before,

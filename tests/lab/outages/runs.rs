@@ -162,9 +162,19 @@ fn reported_on_three_masters() {
 #[test]
 #[ignore = "takes 5 minutes"]
 fn the_last_of_three_masters_has_expired_certificates() {
+    repair_the_last_master(["expire"]);
+}
+
+#[test]
+#[ignore = "takes 5 minutes"]
+fn the_last_of_three_masters_has_expired_cas() {
+    repair_the_last_master(["expire", "--cas"]);
+}
+
+fn repair_the_last_master<const N: usize>(expire: [&str; N]) {
     let bench = cluster("--kubeadm", "3");
     let lab = &bench.lab;
-    lab.lab(["expire"]);
+    lab.lab(expire);
     lab.lab(["kill", "master02"]);
     lab.lab(["kill", "master03"]);
     let repair = ["repair", "--no-tui", "--auto-approve=all", "--powered-off=master02,master03"];

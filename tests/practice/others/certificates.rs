@@ -10,7 +10,8 @@ use std::{
 use banister::{
     actions::renew::renewed,
     cluster::HostName,
-    pki::{BACKDATED, CertInfo, PrivateKey, Reissue, reissue, sha256_hex},
+    formats::substitution::{Bundle, Substitution},
+    pki::{BACKDATED, CertInfo, PrivateKey, Reissue, authority, reissue, sha256_hex},
     practice::{files::Kind, host::Host, kube::process, world::World},
     remote::SecretBytes,
 };
@@ -167,6 +168,21 @@ pub fn a_year_passes(world: &mut World) -> Vec<Rewritten> {
         }
     }
     rewritten.into_inner()
+}
+
+/// Lets a year pass, after which all CAs have expired. They keep their keys.
+pub fn the_cas_expire(world: &mut World) {
+    a_year_passes(world);
+    let yesterday = jiff::Timestamp::now().as_second() - DAY;
+    let expired = |ca: Authority| Bundle::of(authority::extend(&ca.info, &ca.key, yesterday).unwrap());
+    let bundles = authorities(world.hosts.values()).into_iter().map(expired).collect();
+    let substitution = Substitution { bundles, ..Substitution::default() };
+    for host in world.hosts.values_mut() {
+        for (path, old) in with_certificates(host) {
+            let Ok(text) = std::str::from_utf8(&old) else { continue };
+            rewrite(host, &path, substitution.apply(text).into_bytes());
+        }
+    }
 }
 
 fn with_certificates(host: &Host) -> BTreeMap<PathBuf, Bytes> {

@@ -17,7 +17,7 @@ use banister::{
     },
     remote::op::{JoinPhase, Owner, UnitVerb},
 };
-pub use certificates::{Rewritten, YEAR, a_year_passes, kubeadm_certs_renew, pairs};
+pub use certificates::{Rewritten, YEAR, a_year_passes, kubeadm_certs_renew, pairs, the_cas_expire};
 
 const MANIFESTS: &str = "/etc/kubernetes/manifests";
 
