@@ -62,6 +62,13 @@ impl Observed {
             && !registered.any(|one| one.has_address(node.address))
     }
 
+    /// Whether the last restore has left out the master with this address, and no host has taken its place.
+    pub fn is_lost(&self, cluster: &Cluster, address: IpAddr) -> bool {
+        let mut hosts = cluster.hosts().filter(|node| node.address == address);
+        self.last_restore.as_ref().is_some_and(|last| last.record.lost.contains(&address))
+            && hosts.all(|node| self.host(&node.name).is_none() && self.member(cluster, node).is_none())
+    }
+
     /// The member of a host at the time of the preflight check.
     pub fn member(&self, cluster: &Cluster, node: &Node) -> Option<&Member> {
         member_of(cluster, self.etcd.as_ref().ok()?, node)

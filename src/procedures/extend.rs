@@ -18,7 +18,7 @@ use crate::{
         Checked, Code, Finding, Observed, Remedy, Severity,
         transition::{ClusterCa, Work},
     },
-    steps::{Ctx, ca::extension, certs::hosts::now, transition::Transition},
+    steps::{Ctx, ca::extension, certs::hosts::now},
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub struct Extend {
     pub days: u16,
     /// Whether the applications' pods are left to the operator.
     pub only_system: bool,
-    /// See [`Transition::precedes_restore`].
+    /// See [`crate::steps::transition::Transition::precedes_restore`].
     pub precedes_restore: bool,
 }
 
@@ -74,10 +74,7 @@ impl Procedure for Extend {
             }
             let blocks = blocks(&checked.cluster, &checked.observed);
             let Some(cx) = context(checked, workplace, blocks) else { return Examination::default() };
-            let mut planned = Box::pin(extension::plan(&cx, self.days, self.only_system)).await;
-            if let Ok(Transition { precedes_restore, .. }) = &mut planned {
-                *precedes_restore = self.precedes_restore;
-            }
+            let planned = Box::pin(extension::plan(&cx, self.days, self.only_system, self.precedes_restore)).await;
             examined(checked, planned, |transition| transition)
         })
     }

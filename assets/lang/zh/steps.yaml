@@ -860,3 +860,4 @@
 "Wipe {host} before you reuse it, unless you already have: a removed master keeps the cluster's keys.": "如果尚未清除 {host}，请在重新使用前清除：已移除的 master 仍保留着集群的密钥。"
 "etcd already uses {root}, so banister only updates regular files there.": "etcd 已在使用 {root}，因此 banister 只更新其中的普通文件。"
 "Create or remove these paths so that they match {source}, then run again.": "请创建或删除这些路径，使其与 {source} 一致，然后重新运行。"
+"run `banister apply {file}` next: DaemonSets such as kube-proxy cannot finish their restart until the Nodes of these lost masters are deleted: {names}": "接下来请运行 `banister apply {file}`：删除这些已丢失 master 的 Node 之前，kube-proxy 等 DaemonSet 无法完成重启：{names}"

@@ -17,9 +17,10 @@ use crate::{
 const DAY: i64 = 86_400;
 
 /// `days` counts from now. With `only_system`, no application is restarted.
-pub async fn plan(cx: &Ctx, days: u16, only_system: bool) -> Result<Transition> {
+pub async fn plan(cx: &Ctx, days: u16, only_system: bool, precedes_restore: bool) -> Result<Transition> {
     let cas = limits::read_cas(cx)?;
     let mut draft = Draft::read(cx, &[]).await?;
+    draft.transition.precedes_restore = precedes_restore;
     let mut purposes = BTreeSet::new();
     let mut former: Vec<CertInfo> = Vec::new();
     let mut first_expiry = i64::MAX;
@@ -44,7 +45,11 @@ pub async fn plan(cx: &Ctx, days: u16, only_system: bool) -> Result<Transition> 
     draft.stop_if_blocked()?;
     if !former.is_empty() {
         renew_leaves(&mut draft, &former)?;
-        let absent = draft.absent_nodes();
+        // A master that a restore leaves out must stay off.
+        let mut lost = lost_nodes(cx);
+        lost.extend(cx.cluster.members().filter(|_| precedes_restore).map(|node| node.name.to_string()));
+        let mut absent = draft.absent_nodes();
+        absent.retain(|name| !lost.contains(name));
         draft.transition.leftovers.extend((!absent.is_empty()).then(|| {
             tr!(
                 "these nodes keep the old CA until you make them reachable and run `banister ca extend` again: {names}",
@@ -58,12 +63,39 @@ pub async fn plan(cx: &Ctx, days: u16, only_system: bool) -> Result<Transition> 
             .warnings
             .push(tr!("the CAs already last more than {days} days; --days counts from today", days));
     }
+    report_lost_nodes(&mut draft, !former.is_empty());
     draft.settle_files()?;
     draft.transition.undo_until = Some(former.iter().map(|old| old.not_after).min().unwrap_or(i64::MAX));
     draft.transition.result = tr!("the CAs are valid until at least {day}", day = day(first_expiry));
     let mut pending = draft.pending(Work::Extension);
     limits::choose_pods(cx, &purposes, only_system, &mut pending.pods);
     Box::pin(draft.finish(Work::Extension, pending)).await
+}
+
+/// The Nodes of the masters that the last restore has left out. Without the API, they are assumed to exist.
+fn lost_nodes(cx: &Ctx) -> Vec<String> {
+    let is_lost = |address| cx.observed.is_lost(&cx.cluster, address);
+    let Ok(seen) = &cx.observed.nodes else {
+        let lost = cx.cluster.masters.all().filter(|host| is_lost(host.address));
+        return lost.map(|host| host.name.to_string()).collect();
+    };
+    seen.nodes.iter().filter(|node| node.address.is_some_and(is_lost)).map(|node| node.name.clone()).collect()
+}
+
+/// The pods on a lost master use up the `maxUnavailable` of each DaemonSet.
+fn report_lost_nodes(draft: &mut Draft<'_>, changes_cas: bool) {
+    let cluster = &draft.cx.cluster;
+    let names = join(lost_nodes(draft.cx));
+    let transition = &mut draft.transition;
+    if !names.is_empty() && (changes_cas || transition.record.pending.contains_key(&Work::Extension)) {
+        transition.has_lost_nodes = true;
+        transition.leftovers.push(tr!(
+            "run `banister apply {file}` next: DaemonSets such as kube-proxy cannot finish their restart until the \
+             Nodes of these lost masters are deleted: {names}",
+            file = cluster.argument(),
+            names
+        ));
+    }
 }
 
 /// The version of a CA that all hosts get.

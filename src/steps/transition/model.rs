@@ -36,6 +36,8 @@ pub struct Transition {
     pub unrestarted: Vec<String>,
     /// Whether it stays pending after the restart of the kubelets. The restore that follows restarts the control plane.
     pub precedes_restore: bool,
+    /// Whether the Nodes of lost masters hold up the rolling update of each DaemonSet.
+    pub has_lost_nodes: bool,
     /// Whether it changes files that an earlier step of the same run writes.
     pub(super) is_second: bool,
     pub(super) reached: Before,

@@ -62,7 +62,10 @@ impl RestartPods {
         Ok(state)
     }
 
-    fn waits(&self) -> bool {
+    fn waits(&self, late: &[Object]) -> bool {
+        if self.transition.has_lost_nodes && late.iter().all(|object| object.kind == "daemonset") {
+            return false;
+        }
         self.transition.work == Some(Work::Rotation)
             || self.patched.get().is_some_and(|since| since.elapsed() < PATIENCE)
     }
@@ -86,7 +89,7 @@ impl StepOn<Cluster> for RestartPods {
             Probe::Todo(tr!("not restarted yet: {names}", names = some_of(due)))
         } else if late.is_empty() {
             Probe::Done(tr!("no workload is waiting for a restart"))
-        } else if self.waits() {
+        } else if self.waits(late) {
             Probe::Todo(not_ready(late))
         } else {
             Probe::Done(not_ready(late))
@@ -113,7 +116,7 @@ impl StepOn<Cluster> for RestartPods {
             async move {
                 step.patched.get_or_init(Instant::now);
                 let late = step.read_at(&KubeLook::open(&remote, &at).await?, at).await?.late;
-                Ok(Vec::from_iter((!late.is_empty() && step.waits()).then(|| not_ready(&late))))
+                Ok(Vec::from_iter((!late.is_empty() && step.waits(&late)).then(|| not_ready(&late))))
             }
         };
         let limit = SETTLES + Duration::from_secs(most_replicas.min(10_000) * SECONDS_PER_POD);

@@ -197,9 +197,7 @@ async fn restart_servers(cx: &Ctx, hosts: &[Stale], plan: &mut Plan) {
     });
     let with_etcd = due.iter().filter(|(host, _)| !host.of(&[Program::Etcd]).is_empty());
     // Until a restore is complete, the cluster file still lists the masters that it has left out.
-    let restore = cx.observed.last_restore.as_ref().filter(|last| !last.is_complete);
-    let is_voter = |node: &&Node| restore.is_none_or(|last| !last.record.lost.contains(&node.address));
-    let voters = cx.cluster.members().filter(is_voter).count();
+    let voters = cx.cluster.members().filter(|node| !cx.observed.is_lost(&cx.cluster, node.address)).count();
     // Without quorum, there is none to show. But one or two voters can regain it before their restart, which then pauses it.
     if !views.is_empty() || voters <= 2 {
         plan.restarts_members(with_etcd.map(|(host, _)| host.node.name.clone()).collect(), voters);

@@ -168,10 +168,17 @@ fn the_last_of_three_masters_has_expired_certificates() {
 #[test]
 #[ignore = "takes 5 minutes"]
 fn the_last_of_three_masters_has_expired_cas() {
-    repair_the_last_master(["expire", "--cas"]);
+    let bench = repair_the_last_master(["expire", "--cas"]);
+    let apply = ["apply", "--no-tui", "--auto-approve=all", "--powered-off=master02,master03"];
+    bench.desk.run(&apply, &bench.lab.cluster_file()).with_code(0);
+    let rollout = "-n kube-system rollout status daemonset/kube-proxy --timeout=5s";
+    wait_for("the restart of kube-proxy", Duration::from_mins(3), || {
+        let said = bench.lab.on("master01", &format!("{} {rollout} 2>&1 || true", crate::renew::KUBECTL));
+        if said.contains("successfully rolled out") { Ok(()) } else { Err(said) }
+    });
 }
 
-fn repair_the_last_master<const N: usize>(expire: [&str; N]) {
+fn repair_the_last_master<const N: usize>(expire: [&str; N]) -> Bench {
     let bench = cluster("--kubeadm", "3");
     let lab = &bench.lab;
     lab.lab(expire);
@@ -187,4 +194,5 @@ fn repair_the_last_master<const N: usize>(expire: [&str; N]) {
         let wrong = bench.call("master01", "judge 1");
         if wrong.is_empty() { Ok(()) } else { Err(wrong) }
     });
+    bench
 }

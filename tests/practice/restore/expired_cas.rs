@@ -52,6 +52,13 @@ async fn the_last_master_is_repaired() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_lost_masters_are_to_be_deleted_and_not_started() {
+    let told = expired_without_quorum("kubeadm").run_all(Repair::default()).await;
+    told.says("these lost masters are deleted: master02, master03");
+    assert!(!told.text.contains("make them reachable"), "{}", told.text);
+}
+
+#[tokio::test(start_paused = true)]
 async fn two_masters_have_lost_their_data() {
     let outage = cluster("kubeadm");
     outage.strike(&["master02", "master03"], |host| Fault::DataLost { host });
