@@ -133,7 +133,7 @@ impl Site {
         match nodes {
             Ok(seen) => health.parts.extend(seen.nodes.into_iter().map(|node| {
                 let host = node.address.and_then(|address| hosts.get(&address)).map(|host| host.name.clone());
-                let is_lost = node.address.is_some_and(|address| self.observed.is_lost(&self.cluster, address));
+                let is_lost = self.observed.is_lost_node(&self.cluster, &node);
                 let state = match node.ready {
                     // Restored data shows its last status until the node controller notices.
                     Ready::Yes if is_lost => Err(trs!("no response").into()),

@@ -69,6 +69,12 @@ impl Observed {
             && hosts.all(|node| self.host(&node.name).is_none() && self.member(cluster, node).is_none())
     }
 
+    /// Whether a Node belongs to such a master, and not to a host that has joined at its address since.
+    pub fn is_lost_node(&self, cluster: &Cluster, node: &NodeSeen) -> bool {
+        let restored = self.last_restore.as_ref().map(|last| last.name.at.as_second());
+        node.created <= restored && node.address.is_some_and(|address| self.is_lost(cluster, address))
+    }
+
     /// The member of a host at the time of the preflight check.
     pub fn member(&self, cluster: &Cluster, node: &Node) -> Option<&Member> {
         member_of(cluster, self.etcd.as_ref().ok()?, node)

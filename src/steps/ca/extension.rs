@@ -74,12 +74,11 @@ pub async fn plan(cx: &Ctx, days: u16, only_system: bool, precedes_restore: bool
 
 /// The Nodes of the masters that the last restore has left out. Without the API, they are assumed to exist.
 fn lost_nodes(cx: &Ctx) -> Vec<String> {
-    let is_lost = |address| cx.observed.is_lost(&cx.cluster, address);
     let Ok(seen) = &cx.observed.nodes else {
-        let lost = cx.cluster.masters.all().filter(|host| is_lost(host.address));
+        let lost = cx.cluster.masters.all().filter(|host| cx.observed.is_lost(&cx.cluster, host.address));
         return lost.map(|host| host.name.to_string()).collect();
     };
-    seen.nodes.iter().filter(|node| node.address.is_some_and(is_lost)).map(|node| node.name.clone()).collect()
+    seen.nodes.iter().filter(|node| cx.observed.is_lost_node(&cx.cluster, node)).map(|node| node.name.clone()).collect()
 }
 
 /// The pods on a lost master use up the `maxUnavailable` of each DaemonSet.
