@@ -45,8 +45,7 @@ fn blocker(node: &Node, error: &ActionError) -> Finding {
         trs!("its proxy cannot be changed safely")
     };
     let fix = tr!("fix this, or remove {name} from the cluster file; then run again", name = node.name);
-    let what = error.to_string();
-    Finding::block(Some(&node.name), what.trim_start_matches(&format!("{}: ", node.name)), why, fix)
+    Finding::block(Some(&node.name), error.to_string(), why, fix)
 }
 
 fn container_of(seen: &WorkerProxy) -> Option<&String> {
