@@ -302,6 +302,14 @@ fn aged(world: &mut World, scenario: &Scenario, takes: u64) {
         cluster.catch_up = Some(Duration::from_millis(2000 + takes));
     }
     world.settle();
+    // Members whose certificates have expired cannot connect now, but they did when the cluster was new.
+    for process in &world.etcd.processes {
+        let cluster = world.etcd.clusters.get_mut(&process.cluster);
+        if let Some(member) = cluster.and_then(|cluster| cluster.members.get_mut(&process.member)) {
+            member.name.clone_from(&process.config.name);
+            member.client_urls.clone_from(&process.config.advertise_client);
+        }
+    }
     for cluster in world.etcd.clusters.values_mut() {
         for link in cluster.links.values_mut() {
             link.since = link.since.map(|_| Duration::ZERO);
