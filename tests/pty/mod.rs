@@ -4,5 +4,6 @@
 mod cast;
 mod ends;
 mod practice;
+mod repair;
 mod screens;
 mod training;

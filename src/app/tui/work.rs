@@ -132,6 +132,12 @@ impl Tui<'_> {
     }
 
     pub fn planned(&mut self, ready: Box<Ready>) {
+        // A stage with nothing to do cannot be started, so the following one takes its place.
+        if let Some(next) = ready.prepared.as_ref().and_then(|prepared| prepared.then.clone())
+            && ready.outline.steps.iter().all(|step| matches!(step.ahead, Ahead::Done(_)))
+        {
+            return self.tell(Msg::Intend(Intent::of(next)));
+        }
         self.outcome = match ready.prepared {
             None => Outcome::Refused,
             Some(_) if ready.outline.steps.iter().all(|step| step.question.is_none()) => Outcome::Done,

@@ -10,6 +10,7 @@ use crate::{
         event::{Outcome, StepState},
     },
     inspect::installer::Advice,
+    procedures::Goal,
     remote::clean,
     ui::{
         draw::{Lines, Tone, span},
@@ -39,11 +40,15 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         add_advice(advice, sheet);
     }
     sheet.body.fact(trs!("steps"), summary, Tone::Plain);
-    let all = ended.saturating_sub(run.began);
-    let [all, running] =
-        [all, run.steps.iter().filter_map(StepRow::took).sum::<Duration>().min(all)].map(text::duration);
-    sheet.body.fact(trs!("time"), &tr!("{all} in total, {running} running", all, running), Tone::Plain);
-    add_changes(model, &mut sheet.body);
+    // A repair ends with a run that only checks. Its figures would read as if the whole repair had changed nothing.
+    if !matches!(run.intent.goal, Goal::Repair(_)) || run.questions() > 0 {
+        let all = ended.saturating_sub(run.began);
+        let [all, running] =
+            [all, run.steps.iter().filter_map(StepRow::took).sum::<Duration>().min(all)].map(text::duration);
+        sheet.body.fact(trs!("time"), &tr!("{all} in total, {running} running", all, running), Tone::Plain);
+        add_changes(model, &mut sheet.body);
+    }
+    add_verified(model, &mut sheet.body);
 
     let lines = &mut sheet.body;
     let file = model.cluster.path.display();
@@ -116,6 +121,9 @@ fn add_changes(model: &Model, lines: &mut Lines) {
         certs = certs.len()
     );
     lines.fact(trs!("changed"), &changed, Tone::Plain);
+}
+
+fn add_verified(model: &Model, lines: &mut Lines) {
     let verified = model.run.steps.iter().take(model.run.current + 1).rev().find_map(|step| match &step.state {
         StepState::AlreadyDone(seen) => Some(seen.clone()),
         StepState::Done(_) => Some(step.results.join("\n")),
