@@ -122,7 +122,9 @@ impl Finding {
     /// Host and description, in one clean line.
     pub fn headline(&self) -> String {
         let host = self.host.as_ref().map(|host| format!("{host}: ")).unwrap_or_default();
-        crate::remote::clean::line(&format!("{host}{}", self.what))
+        // The text of an error often begins with its host already.
+        let what = self.what.strip_prefix(&host).unwrap_or(&self.what);
+        crate::remote::clean::line(&format!("{host}{what}"))
     }
 
     /// Takes in a finding that follows from this one, with those that it explains. A cause is as severe as its worst effect.

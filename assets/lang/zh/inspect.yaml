@@ -1032,3 +1032,5 @@
 "Run `banister apply {file}`: it makes the removed master release the address. Leave the VRRP settings unchanged.": "运行 `banister apply {file}`：它会让已移除的 master 释放该地址。请勿修改 VRRP 设置。"
 "write valid CA certificates for the restore": "为恢复写入有效的 CA 证书"
 "Delete its `remove: true` from the cluster file, because only masters that stay are renewed. Then run `banister repair`.": "只有保留的 master 才会续期，请从集群文件中删除它的 `remove: true`，然后运行 `banister repair`。"
+"This master was not completely added, and has no etcd data. Power it off, and run `banister repair` without it. Afterwards, wipe it and add it again.": "此 master 尚未完成添加，也没有 etcd 数据。请将其关机，然后在没有它的情况下执行 `banister repair`。之后清空该主机并重新添加。"
+"This master is leaving the cluster, so do not start it. Applying the cluster file deletes its Node.": "此 master 即将离开集群，请不要启动它。应用集群文件会删除它的 Node。"

@@ -63,11 +63,20 @@ fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
         };
         let (Ready::No(why) | Ready::Unknown(why)) = &node.ready else { continue };
         if host.role != Role::New {
+            let is_gone = host.role == Role::Removed
+                && view.hosts.iter().all(|seen| seen.name != host.name || seen.seen.is_err());
+            let fix = if is_gone {
+                trs!(
+                    "This master is leaving the cluster, so do not start it. Applying the cluster file deletes its Node."
+                )
+            } else {
+                trs!("Find the cause with `systemctl status kubelet` and `journalctl -u kubelet -n 50` on this host.")
+            };
             view.on(host).in_brief(tr!("its node is not Ready")).warn(
                 Code::NodeNotReady,
                 view.with_complaint(host, Program::Kubelet, tr!("its node is not Ready: {why}", why)),
                 trs!("No new pods are scheduled on it. After a few minutes, Kubernetes recreates its pods on other nodes."),
-                trs!("Find the cause with `systemctl status kubelet` and `journalctl -u kubelet -n 50` on this host."),
+                fix,
             );
         }
     }

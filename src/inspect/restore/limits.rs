@@ -7,7 +7,7 @@ use super::{
     texts::{finding, unread},
 };
 use crate::{
-    cluster::{Cluster, Node},
+    cluster::{Cluster, Node, Role},
     formats::flags,
     inspect::{
         Checked, Code, Finding, Manifests, POD_PROGRAMS, Severity, WrongStorage,
@@ -172,18 +172,25 @@ async fn check_host(
     if let Some(file) = needed.find(|file| file.cert.as_ref().is_ok_and(|cert| !cert.valid_at(recovery.began))) {
         block(
             tr!("the certificate in {path} has expired or is not valid yet", path = file.path.display()),
-            if one.is_leaving {
-                trs!(
-                    "Delete its `remove: true` from the cluster file, because only masters that stay are renewed. Then run `banister repair`."
-                )
-            } else {
-                trs!("Run `banister repair`: it renews the certificates, and then restores etcd.")
-            },
+            advice_for_expired(one),
         );
     }
     let written = recovery.chosen.as_ref().and_then(|chosen| chosen.source.contents.as_ref().ok()?.version);
     findings.extend(check_version(&checked.observed, host, written));
     Ok(findings)
+}
+
+/// A repair renews only the certificates of existing masters.
+fn advice_for_expired(one: &Survivor) -> &'static str {
+    match one.checked_as {
+        Role::Removed => trs!(
+            "Delete its `remove: true` from the cluster file, because only masters that stay are renewed. Then run `banister repair`."
+        ),
+        Role::New if one.stored.is_none() => trs!(
+            "This master was not completely added, and has no etcd data. Power it off, and run `banister repair` without it. Afterwards, wipe it and add it again."
+        ),
+        _ => trs!("Run `banister repair`: it renews the certificates, and then restores etcd."),
+    }
 }
 
 /// Blocks if the etcd of a host cannot use the data of the version that has `written` it.

@@ -29,7 +29,7 @@ impl Recovery {
             }
             cluster.layouts.set(&node.name, layout);
             survivors.push(Survivor {
-                is_leaving: false,
+                checked_as: node.role,
                 node,
                 etcd: etcd?,
                 components,

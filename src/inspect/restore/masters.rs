@@ -20,8 +20,8 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Survivor {
     pub node: Node,
-    /// Whether the cluster file marks it for removal. A restore keeps it anyway.
-    pub is_leaving: bool,
+    /// Its role in the preflight check. A restore also keeps masters that are being added or removed.
+    pub checked_as: Role,
     pub etcd: Component,
     pub components: Components,
     /// ID of the cluster in its data directory.
@@ -97,7 +97,7 @@ pub(super) async fn find_survivors(checked: &mut Checked, remote: &Reader) -> Re
         let stored = data.and_then(|data| Some(data.member?.cluster));
         survivors.push(Survivor {
             node: Node { role: Role::Existing, ..node.clone() },
-            is_leaving: node.role == Role::Removed,
+            checked_as: node.role,
             etcd,
             components,
             stored,

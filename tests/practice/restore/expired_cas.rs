@@ -108,3 +108,19 @@ async fn the_last_master_must_not_be_marked_for_removal() {
     outage.desk.practice.with(others::the_cas_expire);
     outage.run_in_vain(Repair::default()).await.ends(Outcome::Refused).says("Delete its `remove: true`");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_scenario_can_begin_with_expired_certificates_and_without_quorum() {
+    for cas_last in [None, Some(380)] {
+        let scenario = Scenario { certificates_last: Some(365), cas_last, ..Scenario::find("lost-quorum").unwrap() };
+        let mut outage = Outage::of(&scenario);
+        outage.run_all(Repair::default()).await.ends(Outcome::Done);
+        assert_eq!(outage.desk.practice.with(|world| referee::flaw(world)), None);
+        assert_eq!(outage.voters(), 1);
+
+        let checked = Box::pin(outage.session().check()).await;
+        let not_ready: Vec<_> = checked.observed.all_findings().filter(|one| one.code == Code::NodeNotReady).collect();
+        assert_eq!(not_ready.len(), 2, "{not_ready:#?}");
+        assert!(not_ready.iter().all(|one| one.fix.contains("do not start it")), "{not_ready:#?}");
+    }
+}

@@ -217,6 +217,10 @@ impl Attendant {
         self.seen.lock().unwrap().acting.is_some()
     }
 
+    pub fn has_approved_only(&self, kinds: &[&str]) -> bool {
+        self.seen.lock().unwrap().kinds.iter().all(|kind| kinds.contains(kind))
+    }
+
     pub fn has_approved_step(&self, kind: &str) -> bool {
         self.seen.lock().unwrap().kinds.contains(&kind)
     }

@@ -17,6 +17,7 @@ mod events;
 mod generate;
 mod judge;
 mod play;
+mod refusals;
 mod shape;
 mod shrink;
 mod validity;

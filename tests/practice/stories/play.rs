@@ -111,6 +111,8 @@ struct Site {
     known_to: BTreeSet<JumpHost>,
     /// The jump host that has just renewed certificates or added masters, if nothing has happened since.
     can_undo: Option<JumpHost>,
+    /// The members whose removal has begun, but has not finished.
+    half_removed: BTreeSet<HostName>,
     /// Whether etcd has neither lost its data nor been restored, so that retention has no reason to keep more backups.
     has_one_history: bool,
 }
@@ -134,6 +136,7 @@ impl Stage {
                 founders,
                 known_to: BTreeSet::new(),
                 can_undo: None,
+                half_removed: BTreeSet::new(),
                 has_one_history: true,
             };
             site.rest().await;
@@ -156,6 +159,7 @@ impl Stage {
         let site = self.sites.get_mut(&which).unwrap();
         let members = site.practice.with(|world| judge::members(world));
         site.founders.retain(|host| members.contains(host));
+        site.half_removed.retain(|host| members.contains(host));
         if let Verb::Apply(edits) = &command.verb {
             let members: Vec<_> = site.shape.hosts().filter(|master| members.contains(&master.name())).collect();
             for edit in edits {
@@ -220,6 +224,7 @@ impl Site {
                 world,
                 health: &health,
                 file: &self.file,
+                half_removed: &self.half_removed,
                 has_backup: !backups.is_empty(),
                 follows_own_change: self.can_undo == Some(command.from),
             };
@@ -236,7 +241,11 @@ impl Site {
         let has_restored = matches!(command.verb, Verb::Restore { .. }) && etcd_id() != etcd_before;
         let told = Told { ended, has_changed: attendant.has_changed(), must_succeed, has_restored };
         self.has_one_history &= !has_restored;
-        self.can_undo = (must_succeed && self.has_undo(command, &told)).then_some(command.from);
+        self.can_undo = (must_succeed && self.has_undo(command, &told, &attendant)).then_some(command.from);
+        if matches!(command.verb, Verb::Apply(_)) && told.has_changed {
+            let leaving = self.file.masters.iter().filter(|(_, listed)| **listed == Listed::Removed);
+            self.half_removed.extend(leaving.map(|(master, _)| master.name()));
+        }
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
         let worse = health.worse(&now, &self.left(&command.verb, &attendant));
@@ -283,8 +292,10 @@ impl Site {
         (told, wrong)
     }
 
-    fn has_undo(&self, command: &Command, told: &Told) -> bool {
+    fn has_undo(&self, command: &Command, told: &Told, attendant: &Attendant) -> bool {
         let is_reversible = match command.verb {
+            // These last steps of an add have no undo, so `undo` would turn to an earlier run.
+            Verb::Apply(_) if attendant.has_approved_only(&["kubeadm.ready", "balancer.update"]) => false,
             Verb::Apply(_) => self.file.masters.values().all(|listed| *listed == Listed::Stays),
             Verb::Renew(_) => true,
             _ => false,
