@@ -83,7 +83,7 @@ impl Procedure for Renew {
             }
             if needs_snapshot && has_expired(cx) && cx.answering().count() == masters && !faults::has_broken_member(cx)
             {
-                steps.phase(SNAPSHOT).on_cluster(backup::snapshot::Snapshot);
+                steps.phase(SNAPSHOT).on_cluster(backup::snapshot::AfterRenewal);
             }
             steps.phase(VERIFY).on_cluster(certs::verify::Verify { due, foreign });
         });

@@ -56,6 +56,7 @@ mod start;
 mod step_order;
 mod stories;
 mod transitions;
+mod two_faults;
 mod two_person_approval;
 mod undo;
 mod virtual_ip;

@@ -861,3 +861,8 @@
 "etcd already uses {root}, so banister only updates regular files there.": "etcd 已在使用 {root}，因此 banister 只更新其中的普通文件。"
 "Create or remove these paths so that they match {source}, then run again.": "请创建或删除这些路径，使其与 {source} 一致，然后重新运行。"
 "run `banister apply {file}` next: DaemonSets such as kube-proxy cannot finish their restart until the Nodes of these lost masters are deleted: {names}": "接下来请运行 `banister apply {file}`：删除这些已丢失 master 的 Node 之前，kube-proxy 等 DaemonSet 无法完成重启：{names}"
+"etcd's data is missing or damaged on {hosts}": "{hosts} 上的 etcd 数据缺失或已损坏"
+"A member cannot start without its data, so the change of addresses would stop halfway.": "成员没有数据就无法启动，因此地址变更会中途停止。"
+"Power off {hosts}, enter the former address of each in the cluster file, and run the repair again. Afterward, replace each like a dead master.": "请将 {hosts} 关机，在集群文件中填写各自原来的地址，然后再次执行修复。之后像替换故障 master 一样逐台替换。"
+"Give the hosts their old addresses back, and run `banister repair` with those to restore etcd. Then move them again.": "请把各主机改回原来的地址，并用这些地址执行 `banister repair` 以恢复 etcd。然后再次变更地址。"
+"no snapshot was taken, because etcd is full; take a backup after `banister defrag`": "etcd 空间已满，因此没有创建快照；请在执行 `banister defrag` 之后备份"

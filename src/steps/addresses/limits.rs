@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use crate::{
     formats::addresses::{Moves, is_in_networks},
-    inspect::transition::ClusterCa,
+    inspect::{Code, transition::ClusterCa},
     remote::{Program, script::redirect},
     steps::{certs::hosts::now, prelude::*},
 };
@@ -22,6 +22,7 @@ pub(super) async fn check(cx: &Ctx, moves: &Moves, has_redirects: bool) -> Resul
             trs!("Put the current address of each host into a cluster file, and run `banister repair FILE`. `banister check ADDRESS --save FILE` writes a file to start from."),
         ));
     }
+    blockers.extend(check_data(cx));
     let mut clusters: Vec<_> =
         members.iter().filter_map(|node| Some(cx.observed.host(&node.name)?.etcd.as_ref()?.stored?.cluster)).collect();
     clusters.dedup();
@@ -54,6 +55,35 @@ pub(super) async fn check(cx: &Ctx, moves: &Moves, has_redirects: bool) -> Resul
         }
     }
     Ok(blockers)
+}
+
+/// Every reachable member has to start at its new address.
+fn check_data(cx: &Ctx) -> Option<Finding> {
+    let lacks_data = |node: &&Node| {
+        let mut own = cx.observed.all_findings().filter(|one| one.host.as_ref() == Some(&node.name));
+        own.any(|one| matches!(one.code, Code::EtcdDataMissing | Code::EtcdDataDamaged))
+    };
+    let (broken, intact): (Vec<_>, Vec<_>) = cx.answering_members().partition(lacks_data);
+    if broken.is_empty() {
+        return None;
+    }
+    let hosts = join(broken.iter().map(|node| &node.name));
+    let fix = if 2 * intact.len() > cx.cluster.members().count() {
+        tr!(
+            "Power off {hosts}, enter the former address of each in the cluster file, and run the repair again. Afterward, replace each like a dead master.",
+            hosts
+        )
+    } else {
+        tr!(
+            "Give the hosts their old addresses back, and run `banister repair` with those to restore etcd. Then move them again."
+        )
+    };
+    Some(Finding::block(
+        None,
+        tr!("etcd's data is missing or damaged on {hosts}", hosts),
+        trs!("A member cannot start without its data, so the change of addresses would stop halfway."),
+        fix,
+    ))
 }
 
 fn check_move(cx: &Ctx, old: IpAddr, new: IpAddr) -> Option<Finding> {

@@ -7,7 +7,7 @@ use crate::{
     inspect::{Component, Runs, read_running},
     pki::San,
     remote::{
-        etcd::Membership,
+        etcd::{Alarm, Membership},
         op::{EtcdctlAccess, sha256_of},
         script::processes::Program,
     },
@@ -159,5 +159,31 @@ impl StepOn<Cluster> for Snapshot {
             "The local snapshot is a security risk: it contains every Secret, so protect it like a private key."
         ));
         Ok(())
+    }
+}
+
+/// The snapshot after a renewal of expired certificates. No later step needs it, so a full etcd does not stop the run.
+pub struct AfterRenewal;
+
+impl StepOn<Cluster> for AfterRenewal {
+    const ABOUT: &'static About = &ABOUT;
+    type State = SnapshotState;
+
+    async fn read(&self, cx: &Ctx, cluster: &Cluster) -> Result<Self::State> {
+        Snapshot.read(cx, cluster).await
+    }
+
+    fn probe(&self, cx: &Ctx, cluster: &Cluster, seen: &Self::State) -> Probe {
+        let alarms = &seen.members.alarms;
+        if seen.snapshot.is_none() && !alarms.is_empty() && alarms.iter().all(Alarm::is_no_space) {
+            return Probe::Done(tr!(
+                "no snapshot was taken, because etcd is full; take a backup after `banister defrag`"
+            ));
+        }
+        Snapshot.probe(cx, cluster, seen)
+    }
+
+    async fn preview(&self, cx: &Ctx, cluster: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
+        Snapshot.preview(cx, cluster, seen, plan).await
     }
 }
