@@ -111,6 +111,8 @@ struct Site {
     known_to: BTreeSet<JumpHost>,
     /// The jump host that has just renewed certificates or added masters, if nothing has happened since.
     can_undo: Option<JumpHost>,
+    /// Whether someone has run `kubeadm certs renew`.
+    was_renewed_by_hand: bool,
     /// The members whose removal has begun, but has not finished.
     half_removed: BTreeSet<HostName>,
     /// Whether etcd has neither lost its data nor been restored, so that retention has no reason to keep more backups.
@@ -136,6 +138,7 @@ impl Stage {
                 founders,
                 known_to: BTreeSet::new(),
                 can_undo: None,
+                was_renewed_by_hand: false,
                 half_removed: BTreeSet::new(),
                 has_one_history: true,
             };
@@ -294,8 +297,12 @@ impl Site {
 
     fn has_undo(&self, command: &Command, told: &Told, attendant: &Attendant) -> bool {
         let is_reversible = match command.verb {
-            // These last steps of an add have no undo, so `undo` would turn to an earlier run.
-            Verb::Apply(_) if attendant.has_approved_only(&["kubeadm.ready", "balancer.update"]) => false,
+            // These last steps of an add have no undo, so `undo` turns to an earlier run, whose files kubeadm has changed.
+            Verb::Apply(_)
+                if attendant.has_approved_only(&["kubeadm.ready", "balancer.update"]) && self.was_renewed_by_hand =>
+            {
+                false
+            }
             Verb::Apply(_) => self.file.masters.values().all(|listed| *listed == Listed::Stays),
             Verb::Renew(_) => true,
             _ => false,
@@ -343,6 +350,7 @@ impl Site {
 
     async fn change(&mut self, change: Change) {
         self.can_undo = None;
+        self.was_renewed_by_hand |= matches!(change, Change::CertsRenew(_));
         self.has_one_history &= !matches!(change, Change::StartsEmpty | Change::LosesData(_));
         if change == Change::CertsRenew(None) {
             // One after the other, as kubeadm's guide says.
