@@ -25,6 +25,8 @@ export DOCKER_HOST=unix://$LAB_RUN/docker.sock
 
 # Dozens of Go programs share a few processors. With these settings, they spin less and collect garbage less often.
 LAB_GO='GOMAXPROCS=1 GOGC=400'
+# Some of kubeadm's waits never end.
+LAB_KUBEADM_LIMIT='timeout --verbose 600'
 
 now_ms() { local t=$EPOCHREALTIME; t=${t/[.,]/}; echo $((t / 1000)); }
 LAB_STARTED=$(now_ms)

@@ -252,7 +252,7 @@ kubeadm_ready() {
     run_kubeadm "$host" join --skip-phases=preflight &
     jobs+=($!)
   done
-  for host in "${MASTERS[@]:1}"; do run_kubeadm "$host" join --skip-phases=preflight; done
+  for host in "${MASTERS[@]:1}"; do join_master "$host"; done
   for host in "${jobs[@]}"; do wait "$host" || die "a worker did not join"; done
   say "every node has joined"
   ((!UP_ADDONS)) || install_addons
@@ -265,12 +265,28 @@ kubeadm_ready() {
   say "Kubernetes $LAB_KUBE_VERSION runs"
 }
 
+# Before 1.22, etcd's pod requests ephemeral storage. kubelet rejects it permanently if the Node does not report any yet,
+# and a cluster of two members then has no quorum (Kubernetes issue 99305).
+join_master() {
+  if since 22; then
+    run_kubeadm "$1" join --skip-phases=preflight
+    return
+  fi
+  run_kubeadm "$1" join --skip-phases=preflight,control-plane-join
+  wait_for 120 'every node to report its storage' nodes_report_storage || kubeadm_failed "$1"
+  run_kubeadm "$1" join phase control-plane-join all
+}
+
+nodes_report_storage() {
+  lab_kubectl get nodes --output json | jq --exit-status 'all(.items[]; .status.allocatable["ephemeral-storage"])'
+}
+
 # run_kubeadm HOST ARGUMENTS...
 run_kubeadm() {
   local arguments=("${@:2}")
   if ((UP_PRODUCTION)) && ! since 22 && [[ $1 == master* ]]; then arguments+=(--experimental-patches "$PATCHES"); fi
-  in_docker exec "$LAB_NAME-$1" sh -c "kubeadm ${arguments[*]} --config /root/kubeadm.yaml >/var/log/kubeadm.log 2>&1" ||
-    kubeadm_failed "$1"
+  local command="$LAB_KUBEADM_LIMIT kubeadm ${arguments[*]} --config /root/kubeadm.yaml"
+  in_docker exec "$LAB_NAME-$1" sh -c "$command >>/var/log/kubeadm.log 2>&1" || kubeadm_failed "$1"
 }
 
 # Approves what waits. Succeeds when each kubelet has its serving certificate.

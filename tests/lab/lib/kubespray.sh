@@ -140,7 +140,7 @@ kubespray_node() {
   esac
   on_host "$host" "systemctl enable --quiet kubelet
     cd /etc/kubernetes
-    $LAB_GO kubeadm $arguments >/var/log/kubeadm.log 2>&1" || kubeadm_failed "$host"
+    $LAB_GO $LAB_KUBEADM_LIMIT kubeadm $arguments >/var/log/kubeadm.log 2>&1" || kubeadm_failed "$host"
   if [[ $host == master* ]]; then
     on_host "$host" 'mkdir -p -m 700 /root/.kube; install -m 600 /etc/kubernetes/admin.conf /root/.kube/config'
   else
