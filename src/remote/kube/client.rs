@@ -84,6 +84,7 @@ impl KubeLook {
         let changes = method != Method::GET;
         tracing::debug!(host = %self.route.via, what, "Kubernetes request");
         let stream = self.remote.dial(&self.route.via, self.route.target).await?;
+        let path = &with_field_manager(&method, path);
         let request = HttpRequest { to: self.route.target, method, path, bearer: self.bearer.as_ref(), body };
         match self.tls.https_send(stream, request).await {
             Ok((status, bytes)) => Ok((status, SecretBytes::new(bytes.to_vec()))),
@@ -162,6 +163,17 @@ impl KubeLook {
                 Err(KubeError::refused(&self.route, &what, status, bytes.expose()))
             }
         }
+    }
+}
+
+/// Gives each update of a ConfigMap or Secret its own field manager. The time in `managedFields` tells which pods have
+/// outdated settings, but before Kubernetes 1.25, it stays the same when a manager changes a field that it already owns.
+fn with_field_manager(method: &Method, path: &str) -> String {
+    let is_update = [Method::PATCH, Method::PUT].contains(method);
+    if is_update && matches!(path.rsplit('/').nth(1), Some("configmaps" | "secrets")) {
+        format!("{path}?fieldManager=banister-{}", jiff::Timestamp::now().as_microsecond())
+    } else {
+        path.to_owned()
     }
 }
 

@@ -217,6 +217,21 @@ async fn a_patch_carries_its_kind_and_its_body() {
 }
 
 #[tokio::test]
+async fn a_change_of_settings_and_its_undo_have_different_field_managers() {
+    for path in ["/api/v1/namespaces/a/configmaps/b", "/api/v1/namespaces/a/secrets/b"] {
+        let (api, asked) = open(true, |_| (200, "{}".into())).await;
+        api.merge(path, &bytes(&json!({}))).await.unwrap();
+        api.put(path, &bytes(&json!({}))).await.unwrap();
+        let asked = asked.lock().unwrap();
+        let targets = [0, 1].map(|index| asked[index].head.split(' ').nth(1).unwrap());
+        for target in targets {
+            assert!(target.starts_with(&format!("{path}?fieldManager=banister-")), "{target}");
+        }
+        assert_ne!(targets[0], targets[1]);
+    }
+}
+
+#[tokio::test]
 async fn a_token_is_shown_alone_and_never_told() {
     let code = Arc::new(Mutex::new(200));
     let given = code.clone();
