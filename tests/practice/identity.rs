@@ -250,6 +250,20 @@ fn masters_of_an_unfinished_scale_out_are_renewed() {
 }
 
 #[test]
+fn a_missing_kubelet_certificate_blocks_only_on_a_master_that_has_finished_joining() {
+    in_still_time(async {
+        for (joining, severity) in [("master02", Severity::Warn), ("master03", Severity::Block)] {
+            let desk = TestCluster::new("kubeadm");
+            leave_unfinished(&desk, joining);
+            desk.practice.remove_file("master02:/var/lib/kubelet/pki/kubelet-client-current.pem").unwrap();
+            let observed = desk.look().await.observed;
+            let lost = observed.findings.iter().find(|finding| finding.code == Code::CertOfKubeletLost).unwrap();
+            assert_eq!(lost.severity, severity, "{joining} is joining");
+        }
+    });
+}
+
+#[test]
 fn a_master_that_joined_by_hand_is_a_master_and_gets_only_the_remaining_steps() {
     in_still_time(async {
         let mut desk = TestCluster::of(&removing_the_third(), SPEED);

@@ -20,6 +20,8 @@
 "Components that use it will fail. banister cannot verify or re-issue a certificate that it cannot read.": "使用它的程序会失败。banister 无法验证或重新签发无法读取的证书。"
 "Check {path} with `openssl x509 -text -noout -in`, or a kubeconfig with `kubectl config view --kubeconfig`. Restore it from a backup, or delete it if nothing uses it.": "用 `openssl x509 -text -noout -in` 检查 {path}；kubeconfig 则用 `kubectl config view --kubeconfig`。从备份恢复；如果没有程序使用它，就删除。"
 "kubelet's certificate {path} is missing or damaged": "kubelet 的证书 {path} 缺失或已损坏"
+"This master is still joining, so kubelet may be waiting for its first certificate.": "这台 master 仍在加入集群，kubelet 可能正在等待第一张证书。"
+"Run `banister apply` to continue. If the certificate stays missing, run `banister renew`.": "运行 `banister apply` 继续。如果证书仍然缺失，请运行 `banister renew`。"
 "kubelet does not start without it, and cannot request a new one.": "没有它，kubelet 无法启动，也无法申请新证书。"
 "Run `banister renew` with the address of a master to issue a new certificate.": "指定一台 master 的地址运行 `banister renew`，以签发新证书。"
 "First run `banister renew` with the address of a reachable master; this works without {silent}. Replace a dead master only afterward, because replacement requires etcd and the API.": "先用一台可连接的 master 的地址运行 `banister renew`，续期不依赖 {silent}。然后再替换宕机的 master，因为替换需要 etcd 和 API。"

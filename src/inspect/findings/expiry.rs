@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::{Code, View, names};
 use crate::{
-    cluster::{Levels, Node, Thresholds},
+    cluster::{Levels, Node, Role, Thresholds},
     inspect::{CertOnDisk, Remedy, SOON_DAYS, Severity, host::needs_manual_renewal, is_rotated},
     pki::CertInfo,
 };
@@ -75,10 +75,22 @@ fn check_others(view: &View<'_>) {
 }
 
 fn report_lost(view: &View<'_>, node: &Node, path: &Path) {
-    view.on(node).about_file(path).fixed_by(Remedy::Renew).add(
+    let report = view.on(node).about_file(path).fixed_by(Remedy::Renew);
+    let what = tr!("kubelet's certificate {path} is missing or damaged", path = path.display());
+    // kubelet writes its kubeconfig before it requests the certificate, so this must not block an interrupted join.
+    if node.role == Role::New || view.cluster.unfinished.contains(&node.name) {
+        report.warn(
+            Code::CertOfKubeletLost,
+            what,
+            trs!("This master is still joining, so kubelet may be waiting for its first certificate."),
+            trs!("Run `banister apply` to continue. If the certificate stays missing, run `banister renew`."),
+        );
+        return;
+    }
+    report.add(
         Code::CertOfKubeletLost,
         view.where_it_serves(node),
-        tr!("kubelet's certificate {path} is missing or damaged", path = path.display()),
+        what,
         trs!("kubelet does not start without it, and cannot request a new one."),
         trs!("Run `banister renew` with the address of a master to issue a new certificate."),
     );
