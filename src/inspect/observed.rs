@@ -167,6 +167,7 @@ impl Observed {
             | Code::NodeNameChanged
             | Code::ApiNameUnresolved
             | Code::ApiserverWrongEtcd
+            | Code::CertOfKubeletLost
             | Code::EtcdUnitMissing => true,
             _ => finding.severity == Severity::Block && matches!(finding.subject, Some(Subject::File(_))),
         };

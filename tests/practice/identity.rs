@@ -259,6 +259,7 @@ fn a_missing_kubelet_certificate_blocks_only_on_a_master_that_has_finished_joini
             let observed = desk.look().await.observed;
             let lost = observed.findings.iter().find(|finding| finding.code == Code::CertOfKubeletLost).unwrap();
             assert_eq!(lost.severity, severity, "{joining} is joining");
+            assert_eq!(observed.survives_reboot(&HostName::new("master02")), Some(false));
         }
     });
 }
