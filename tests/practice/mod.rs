@@ -31,6 +31,7 @@ mod matrix;
 mod memory;
 mod moved;
 mod new_host;
+mod orphaned_pods;
 mod others;
 mod outages;
 mod parity;

@@ -77,7 +77,10 @@ pub async fn stale_pods(
     let secret = api.secret(&calico.secret_path()).await?.and_then(|s| s.changed);
     let changed = secret.max(changed_at(&config));
     let mut pods = api.pods(&calico.namespace, &set.selector).await?;
-    let nodes = if off.is_empty() { Vec::new() } else { list_nodes(api).await? };
+    let nodes = list_nodes(api).await?;
+    // The pod of a deleted node stays for a minute, and no other one replaces it.
+    let existing: BTreeSet<_> = nodes.iter().map(|node| &node.name).collect();
+    pods.retain(|pod| pod.node.is_empty() || existing.contains(&pod.node));
     let silent = nodes.into_iter().filter(|node| off.iter().any(|address| node.has_address(*address)));
     let off: BTreeSet<_> = silent.map(|node| node.name).collect();
     pods.retain(|pod| !off.contains(&pod.node));
@@ -89,10 +92,6 @@ pub async fn stale_pods(
         let old = |at: Option<i64>| at.is_some_and(|at| pod.created + SKEW < at);
 
         if !hosts.contains_key(&pod.node) {
-            // The pod of a deleted node stays for a minute, and no other one replaces it.
-            if !pod.node.is_empty() && api.node(&pod.node).await?.is_none() {
-                continue;
-            }
             sorted.unseen.push(pod.node.clone());
         }
         let stale = endpoints.map_or_else(|| old(changed), |own| own != wanted || old(secret));
