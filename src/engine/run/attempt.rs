@@ -124,8 +124,17 @@ impl Engine {
 
     /// Plans a step, and passes the plan to its safety check and to the guard. `asks` is false if no question follows.
     pub(super) async fn plan(&self, step: &SharedStep, asks: bool) -> Result<(ShownPlan, Reviewed), StepError> {
-        let mut plan = step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
-        let (reviewed, safe) = tokio::join!(self.review(step, &mut plan, asks), self.safety_check(step));
+        let mut is_repeated = false;
+        let (plan, reviewed, safe) = loop {
+            let mut plan = step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
+            let (reviewed, safe) = tokio::join!(self.review(step, &mut plan, asks), self.safety_check(step));
+            if is_repeated || safe.is_err() || !matches!(reviewed, Err(ActionError::Blocked(_))) {
+                break (plan, reviewed, safe);
+            }
+            // The guard reads the cluster after the step does. If etcd has regained quorum in between, for example, the
+            // refused plan is merely outdated.
+            is_repeated = true;
+        };
         let plan = ShownPlan { actions: plan.actions, undo: plan.undo, view: Arc::new(plan.view) };
         self.send(Event::Preview(step.id(), plan.view.clone()));
         if let (Ok(()), Err(error)) = (&safe, &reviewed) {

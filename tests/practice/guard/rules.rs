@@ -1,6 +1,12 @@
 //! A step that checks nothing and says that all is well. Only the guard stands between it and the cluster.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use async_trait::async_trait;
 use banister::{
@@ -143,6 +149,25 @@ fn rule_2_a_member_keeps_what_it_needs_and_does_not_stop() {
         ] {
             assert_op_is_refused(&units, reason, "master02", op).await;
         }
+    });
+}
+
+#[test]
+fn a_refused_plan_is_replaced_if_the_step_now_makes_a_safe_one() {
+    in_still_time(async {
+        let desk = desk(Kubeadm, 3);
+        let manifest = "/etc/kubernetes/manifests/etcd.yaml";
+        let is_outdated = AtomicBool::new(true);
+        let plan = move |plan: &mut Plan| {
+            if is_outdated.swap(false, Ordering::SeqCst) {
+                plan.run(&host("master02"), remove(manifest));
+            }
+            plan.run(&host("master02"), write("/root/note", "written"));
+        };
+        let ran = run(&desk, plan).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        assert_eq!(desk.practice.read_text("master02:/root/note").unwrap(), "written");
+        assert!(desk.host("master02", |host| host.files.text(manifest)).is_some());
     });
 }
 
