@@ -131,7 +131,8 @@ async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn
         last.add_findings(&cluster, once, &mut observed).await;
     }
     observed.last_restore = last_restore;
-    for lost in remarks.iter().filter(|remark| remark.code == Code::RestoreLostMaster) {
+    for lost in remarks.iter_mut().filter(|remark| remark.code == Code::RestoreLostMaster) {
+        LastRestore::correct_advice(lost, &cluster, &observed);
         observed.findings.retain(|finding| finding.host != lost.host || finding.code != Code::HostNoAnswer);
     }
     observed.findings.splice(0..0, remarks);

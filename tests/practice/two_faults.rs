@@ -9,7 +9,10 @@ use banister::{
     procedures::{Masters, Repair},
 };
 
-use super::restore::{outage::Outage, referee};
+use super::restore::{
+    outage::{Outage, from, overwriting},
+    referee,
+};
 
 fn moved_without_data(hosts: &[&str]) -> Outage {
     let mut outage = Outage::of(&Scenario::find("new-addresses").unwrap());
@@ -61,4 +64,29 @@ async fn one_repair_renews_expired_certificates_and_frees_a_full_etcd() {
     outage.has_referee = false;
     outage.run_all(Repair::default()).await.ends(Outcome::Done).says("renew the certificates; free up space");
     assert!(outage.desk.members().await.alarms.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_single_master_without_data_is_restored_only_at_its_old_address() {
+    let mut scenario = Scenario::find("new-addresses").unwrap();
+    scenario.cluster["masters"].as_sequence_mut().unwrap().truncate(1);
+    scenario.hosts.retain(|name, _| name == "master01");
+    let mut outage = Outage::of(&scenario);
+    outage.has_referee = false;
+    outage.write_map("saved");
+    let snapshot = outage.desk.practice.with(|world| {
+        let etcd = referee::current(world);
+        etcd.database(0).snapshot()
+    });
+    let source = outage.save_on("master01", snapshot);
+    outage.strike(&["master01"], |host| Fault::DataLost { host });
+    outage.desk.rest().await;
+    Box::pin(outage.assert_blocked(Repair::default(), "old addresses back")).await;
+    Box::pin(outage.assert_blocked(overwriting(from(source)), "its address has changed from 10.10.33.37")).await;
+
+    move_back(&mut outage, 0);
+    outage.desk.rest().await;
+    outage.run_all(Repair::default()).await.ends(Outcome::Done);
+    assert_eq!(outage.desk.practice.with(|world| referee::flaw(world)), None);
+    assert_eq!(outage.maps(), ["saved"]);
 }

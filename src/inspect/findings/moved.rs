@@ -1,5 +1,5 @@
-//! Findings about a host that has the data of an etcd member, but not its address. The other rules match hosts and members
-//! by address, so they take such a host for a dead master and a new one.
+//! Findings about a host that has the data or settings of an etcd member, but not its address. The other rules match hosts
+//! and members by address, so they take such a host for a dead master and a new one.
 
 use std::net::IpAddr;
 
@@ -23,7 +23,11 @@ const MISTAKEN: [Code; 4] = [Code::EtcdNotMember, Code::HostAddress, Code::HostP
 /// Runs after the other rules, because it corrects their findings.
 pub(super) fn check(view: &View<'_>) {
     for (node, seen) in view.masters() {
-        let Some(etcd) = seen.etcd.as_ref().filter(|etcd| etcd.data_entries.unwrap_or(0) > 0) else { continue };
+        let Some(etcd) = &seen.etcd else { continue };
+        if etcd.data_entries.unwrap_or(0) == 0 {
+            check_without_data(view, node, seen);
+            continue;
+        }
         let member = member_with(etcd.stored, view.etcd);
         // The host is a clone: the member itself works on another one.
         if member.is_some_and(|member| member.healthy() && member.host.as_ref() != Some(&node.name)) {
@@ -34,6 +38,16 @@ pub(super) fn check(view: &View<'_>) {
         } else if may_be_voter(view, etcd, member) {
             keep_data(view, node);
         }
+    }
+}
+
+/// A restore would start this host's etcd with an address that it cannot bind.
+fn check_without_data(view: &View<'_>, node: &Node, seen: &HostSeen) {
+    let Some(old) = old_address(view, node, seen, None) else { return };
+    // A master that was being added can still have the settings of the one from which it was copied.
+    let is_copied = view.masters().any(|(_, other)| other.facts.addresses.contains(&old));
+    if node.role != Role::Removed && !is_copied {
+        report(view, node, old, None);
     }
 }
 
@@ -91,7 +105,7 @@ fn report(view: &View<'_>, node: &Node, old: IpAddr, member: Option<&Member>) {
         Some(id) => {
             tr!("This host has the data of etcd member {id}, which the other members expect at {old}.", id, old)
         }
-        None => tr!("This host has the data of an etcd member that is configured for {old}.", old),
+        None => tr!("The etcd member on this host is configured for {old}.", old),
     };
     let advice = tr!(
         "Leave etcd's data in place. Make sure that no other machine uses {old}, give that address back to this host as a static address or a DHCP reservation, then run `banister check` with it.",

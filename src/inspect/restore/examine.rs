@@ -8,13 +8,13 @@ use std::{
 
 use super::{
     LastRestore, Record, Recovery, Source, Survivor, choose_backup, limits,
-    masters::{add_unlisted, find_emptied, find_lost, find_survivors, through_first},
+    masters::{add_unlisted, endpoint_on, find_emptied, find_lost, find_survivors, through_first, with_lost},
     sources::Search,
     texts,
 };
 use crate::{
-    cluster::{BackupName, HostName, quorum},
-    inspect::{Checked, Code, Finding, endpoint::SingleEndpoint},
+    cluster::{BackupName, quorum},
+    inspect::{Checked, Code, Finding},
     remote::{
         Reader,
         etcd::ids::{cluster_id, member_id},
@@ -86,6 +86,7 @@ pub async fn examine(
         };
         recovery.served = masters.served;
         recovery.lost.extend(masters.lost);
+        recovery.endpoint_on = endpoint_on(&with_lost(checked, &recovery), &checked.observed);
         findings.extend(limits::check(checked, remote, &recovery).await.map_err(|e| texts::unread(&e))?);
         recovery.adjustments = search.check_usable(&recovery, &mut findings).await?;
         Ok::<_, Finding>(recovery)
@@ -185,7 +186,7 @@ impl Search<'_> {
             findings.push(texts::lost_objects(newer, &self.loss(newer, chosen.source.revision()).await));
         }
 
-        let endpoint_on = self.endpoint_on();
+        let endpoint_on = endpoint_on(&self.checked.cluster, &self.checked.observed);
         let mut survivors = self.survivors.to_vec();
         survivors.sort_by_key(|one| {
             (chosen.source.place.host() != Some(one.host()), !one.has_apiserver(), !endpoint_on.contains(one.host()))
@@ -245,18 +246,6 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// The restored ConfigMaps can name a removed master, which counts only if a kubelet still uses it.
-    fn endpoint_on(&self) -> Vec<HostName> {
-        let Checked { cluster, observed, .. } = self.checked;
-        let single = cluster.masters.all().find(|node| {
-            SingleEndpoint::on(cluster, observed, node)
-                .is_some_and(|single| node.role != crate::cluster::Role::Removed || !single.nodes.is_empty())
-        });
-        // A DNS name can lead to several masters that are all lost.
-        let masters = single.map_or_else(|| SingleEndpoint::removed_masters(cluster, observed), |node| vec![node]);
-        masters.into_iter().map(|node| node.name.clone()).collect()
-    }
-
     /// Of a restore whose data is in place.
     fn recovery(&self, file: &Checked, name: BackupName, record: Record, survivors: Vec<Survivor>) -> Recovery {
         let listed = file.cluster.masters.target().map(|node| &node.name);
@@ -273,7 +262,7 @@ impl Search<'_> {
             chosen: None,
             adjustments: super::Adjustments::default(),
             ends_quorum: false,
-            endpoint_on: self.endpoint_on(),
+            endpoint_on: Vec::new(),
             began: self.now,
         }
     }

@@ -26,7 +26,9 @@ pub fn of_preflight(checked: &Checked) -> Vec<Finding> {
         |finding: &&Finding| checked.cluster.masters.all().any(|node| Some(&node.name) == finding.host.as_ref());
     let blocks = [Code::HostKey, Code::HostLogin, Code::HostUnreadable, Code::HostNotRoot, Code::EtcdForceNewCluster];
     let all = checked.observed.findings.iter().flat_map(Finding::with_causes);
-    let kept = all.filter(of_master).filter(|finding| blocks.contains(&finding.code));
+    // This is only a warning if the member still works.
+    let has_moved = |finding: &Finding| finding.code == Code::HostAddressChanged && finding.severity == Severity::Block;
+    let kept = all.filter(of_master).filter(|finding| blocks.contains(&finding.code) || has_moved(finding));
     kept.map(|finding| Finding { severity: Severity::Block, causes: Vec::new(), ..finding.clone() }).collect()
 }
 
@@ -36,7 +38,9 @@ pub(super) async fn check(
     recovery: &Recovery,
 ) -> Result<Vec<Finding>, RemoteError> {
     let hosts = join_all(recovery.survivors.iter().map(|one| check_host(checked, remote, recovery, one)));
-    let (hosts, mut findings) = tokio::join!(hosts, check_lost(&checked.cluster, remote, recovery));
+    let (hosts, mut findings, returned) =
+        tokio::join!(hosts, check_lost(&checked.cluster, remote, recovery), check_returned(checked, remote, recovery));
+    findings.extend(returned);
     findings.extend(checked.cluster.masters.remove.iter().filter_map(|node| check_apiserver(checked, node)));
     for found in hosts {
         findings.extend(found?);
@@ -90,6 +94,34 @@ fn check_apiserver(checked: &Checked, node: &Node) -> Option<Finding> {
 /// Blocks for each lost host on which a port of a master is open, or cannot be tested.
 pub async fn check_lost(cluster: &Cluster, remote: &Reader, recovery: &Recovery) -> Vec<Finding> {
     check_off(cluster, remote, recovery.first().host(), &recovery.lost).await
+}
+
+/// Reports the masters that an earlier restore has left out and the cluster file omits, if they run again. Another cluster
+/// may have taken over such an address, so it blocks only if the kubelets still use it.
+async fn check_returned(checked: &Checked, remote: &Reader, recovery: &Recovery) -> Vec<Finding> {
+    let cluster = &super::masters::with_lost(checked, recovery);
+    let omitted = cluster.masters.remove.iter().filter(|node| {
+        recovery.chosen.is_some()
+            && !checked.cluster.masters.remove.contains(node)
+            && recovery.lost.iter().all(|lost| lost.address != Some(node.address))
+    });
+    let checks = omitted.map(|node| async move {
+        let peer = Target { address: node.address, port: cluster.ports.etcd_peer };
+        let state = PortState::test(remote, recovery.first().host(), peer).await;
+        (state == PortState::Open).then(|| {
+            finding(
+                Code::RestoreNotOff,
+                if recovery.endpoint_on.contains(&node.name) { Severity::Block } else { Severity::Warn },
+                tr!(
+                    "etcd is running at {address}, the address of a master that was lost earlier",
+                    address = node.address
+                ),
+                trs!("banister cannot stop it, so it would keep serving its old data alongside the restored cluster."),
+                trs!("If this is the old master, list it in the cluster file or power it off. Then run again."),
+            )
+        })
+    });
+    join_all(checks).await.into_iter().flatten().collect()
 }
 
 /// [`check_lost`], as the host `via` sees them.

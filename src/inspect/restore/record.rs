@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     backups::Point,
     cluster::{BackupName, Cluster, Node, Role},
-    inspect::{Code, Finding, Remedy, Severity, owner::member_of},
+    inspect::{Code, Finding, Observed, Remedy, Severity, owner::member_of},
     remote::{Reader, RemoteError, clean, etcd::Membership},
 };
 
@@ -134,6 +134,16 @@ impl LastRestore {
             }
         }
         remarks
+    }
+
+    /// Keeps a finding of [`Self::remove_lost`] from recommending the deletion of a Node that no longer exists.
+    pub(in crate::inspect) fn correct_advice(finding: &mut Finding, cluster: &Cluster, observed: &Observed) {
+        let lost = finding.host.as_ref().and_then(|host| cluster.node(host));
+        if let (Some(lost), Ok(seen)) = (lost, &observed.nodes)
+            && seen.nodes.iter().all(|node| node.address != Some(lost.address) && node.name != lost.name.plain())
+        {
+            finding.fix = tr!("Its Node is already gone. Delete its entry from the cluster file.");
+        }
     }
 }
 
