@@ -227,7 +227,8 @@ fn is_old_master(world: &World, name: &HostName) -> bool {
 }
 
 fn services(world: &mut World, name: &HostName) -> BTreeSet<Service> {
-    let reaches_api = kubelet::reached_by(world, name).is_some() && !is_old_master(world, name);
+    let reached = kubelet::reached_by(world, name);
+    let reaches_api = reached.is_some() && !is_old_master(world, name);
     let world = &*world;
     let host = &world.hosts[name];
     let etcd = etcd(world);
@@ -249,7 +250,9 @@ fn services(world: &mut World, name: &HostName) -> BTreeSet<Service> {
         own.find(|process| process.program() == program && process.serves(now))
     };
     let api = serving("kube-apiserver").and_then(|process| process.api.as_ref());
-    let mut nodes = world.kube.stores[&etcd.id].nodes.values().filter(|node| node.host == *name);
+    // After etcd has started empty, the API no longer serves the Nodes of the lost data.
+    let served = reached.and_then(|id| world.kube.stores.get(&id));
+    let mut nodes = served.into_iter().flat_map(|store| store.nodes.values()).filter(|node| node.host == *name);
     let is_ready = nodes.any(|node| node.json(world)["status"]["conditions"][0]["status"] == "True");
     let services = [
         (Service::Voter, member.is_some_and(|process| etcd.leader_seen_by(process.member) != 0)),

@@ -48,3 +48,12 @@ fn a_repair_works_without_a_half_added_master_whose_certificates_have_expired() 
     let advice = [Event::Change(Which::First, Change::Dies(Master(4))), run(Verb::Transition(Transition::Repair))];
     assert_advice_works(911, 13, "master04: the certificate", &advice);
 }
+
+#[test]
+fn a_kubeasz_master_can_be_added_after_an_abandoned_removal_is_finished() {
+    let advice = [
+        run(Verb::Apply(vec![Edit::AsItIs, Edit::Remove(Master(2))])),
+        run(Verb::Apply(vec![Edit::AsItIs, Edit::Add(Master(5))])),
+    ];
+    assert_advice_works(6049, 7, "master01: /etc/kube-lb/conf/kube-lb.conf", &advice);
+}

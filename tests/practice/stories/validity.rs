@@ -79,10 +79,10 @@ impl Situation<'_> {
             && staying.difference(members).all(is_empty)
     }
 
-    /// banister cannot know why a worker's nginx lacks a master that stays, so it asks to finish or undo the removal.
+    /// banister cannot know why a node's proxy lacks a master that stays, so it asks to finish or undo the removal.
     fn is_missing_from_a_proxy(&self, master: &HostName) -> bool {
         let server = format!("{}:", self.world.hosts[master].address);
-        let files = ["/opt/nginx/nginx.conf", "/etc/nginx/nginx.conf"];
+        let files = ["/opt/nginx/nginx.conf", "/etc/nginx/nginx.conf", "/etc/kube-lb/conf/kube-lb.conf"];
         let mut proxies = self.world.hosts.values().flat_map(|host| files.map(|path| host.files.text(path))).flatten();
         proxies.any(|text| !text.contains(&server))
     }
