@@ -16,7 +16,7 @@ const CHANCE: &str =
 /// Settings files. They are the same on every cluster with these names and addresses, except for the certificates and
 /// keys in some of them, which are the only words of this length.
 const SETTINGS: &str = r"-regex '.*[.]\(conf\|json\|service\|cfg\|conflist\|ya?ml\)' -o -name nodename -o -name hosts -o -name passwd \
-    -o -name group -o -name hostname -o -name 'kube*config' -o -name kubelet";
+    -o -name group -o -name hostname -o -name 'kube*config' -o -path '/etc/*/kubelet'";
 const SECRET: &str = "*encryption*";
 
 /// The snapshots that masters keep, of whichever member.
@@ -36,6 +36,7 @@ pub fn shape(lab: &Lab, kubernetes: bool) -> BTreeMap<String, String> {
             find {places} \\( {CHANCE} \\) -prune -o -type f ! -name '{SECRET}' \\( {SETTINGS} \\) -exec cp --parents -t $copies {{}} + 2>/dev/null
             (cd $copies && find . -type f -exec sed -i -E 's#[A-Za-z0-9+/=]{{60,}}#LONG#g' {{}} + && find . -type f -exec sha256sum {{}} +)
             rm -r $copies
+            sha256sum /usr/bin/kubelet 2>/dev/null
          }} | sed -E 's/banister-[0-9]{{8}}T[0-9]{{6}}Z/banister-DATE/; /etcd-[^ ]*[.]db /d' | sort
          systemctl is-enabled {units} 2>&1; systemctl is-active {units} 2>&1; hostname; ls -A -I 'systemd-private-*' /tmp /var/tmp; true"
     );
