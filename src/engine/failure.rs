@@ -40,6 +40,8 @@ pub(super) fn failure(
         left = format!("{left} {}", tr!("It cannot be rolled back now: {why}", why));
     } else if let Some(advice) = texts::text(step.about().kind).after_failure.as_ref().filter(|_| !undo.is_empty()) {
         left = format!("{left} {advice}");
+    } else if begun && undo.is_empty() && !super::undo::is_undo(step) {
+        left = format!("{left} {}", trs!("The actions that have run so far have no rollback."));
     }
     Failure {
         step: step.id(),

@@ -88,7 +88,7 @@ impl Procedure for FollowAddresses {
             tr!(
                 "Change the addresses outside the cluster: DNS, load balancers, firewalls, routes, monitoring, inventories, known_hosts, and the kubeconfigs of users."
             ),
-            tr!("Take a new backup: the existing ones contain the old files."),
+            tr!("Take a new backup now: existing backups predate this change."),
         ]
     }
 

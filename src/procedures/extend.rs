@@ -125,7 +125,7 @@ impl Procedure for Extend {
             tr!(
                 "Give the extended CA to laptops, CI, load balancers and the installer's directory: their copies keep the old expiry."
             ),
-            tr!("Take a new backup: the existing ones contain the old files."),
+            tr!("Take a new backup now: existing backups predate this change."),
         ]
     }
 

@@ -159,8 +159,10 @@ impl Repair {
         Self { request, ..Self::default() }
     }
 
-    fn progress(&self) -> String {
-        tr!("completed stages of this repair: {stages}", stages = self.completed.join(trs!("; ")))
+    /// Names the completed stages, if there are any.
+    pub fn progress(&self) -> Option<String> {
+        let stages = self.completed.join(trs!("; "));
+        (!self.completed.is_empty()).then(|| tr!("completed stages of this repair: {stages}", stages))
     }
 
     async fn round(&self, checked: &mut Checked, workplace: &Workplace) -> Examination {
@@ -186,9 +188,8 @@ impl Repair {
                 next.completed.push(stage.title());
                 let notes = checked.observed.findings.iter().filter(|one| one.code == Code::TransitionNote);
                 let notes = notes.map(|note| format!("{}.", note.what));
-                next.follow_up.extend(notes.filter(|note| !self.follow_up.contains(note)));
-                next.follow_up
-                    .extend(examination.delegate.iter().flat_map(|goal| goal.afterwards(&checked.cluster, &|_| false)));
+                let tasks = examination.delegate.iter().flat_map(|goal| goal.afterwards(&checked.cluster, &|_| false));
+                next.follow_up.extend(notes.chain(tasks).filter(|task| !self.follow_up.contains(task)));
                 let why =
                     trs!("banister checks the cluster again after each stage, and plans the next one from the result.");
                 announce(checked, tr!("the repair will {plan}", plan = agenda.outline()), why, "");
@@ -290,8 +291,8 @@ impl Procedure for Repair {
     fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
         Box::pin(async move {
             let examination = self.round(checked, workplace).await;
-            if !self.completed.is_empty() {
-                announce(checked, self.progress(), "", &self.follow_up.join(" "));
+            if let Some(progress) = self.progress() {
+                announce(checked, progress, "", &self.follow_up.join(" "));
             }
             examination
         })
@@ -331,7 +332,7 @@ impl Procedure for Repair {
     }
 
     fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        (!self.completed.is_empty()).then(|| self.progress()).into_iter().chain(self.follow_up.clone()).collect()
+        self.progress().into_iter().chain(self.follow_up.clone()).collect()
     }
 
     fn result_steps(&self) -> &'static [About] {

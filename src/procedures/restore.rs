@@ -321,7 +321,7 @@ impl Procedure for Restore {
     }
 
     fn afterwards(&self, cluster: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        let mut next = vec![tr!("Take a new backup now: existing backups predate this restore.")];
+        let mut next = vec![tr!("Take a new backup now: existing backups predate this change.")];
         if cluster.masters.keep.len() < 3 && !cluster.masters.remove.is_empty() {
             next.insert(
                 0,

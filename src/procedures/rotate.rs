@@ -270,7 +270,7 @@ impl Procedure for Rotate {
                 tr!(
                     "After a leak, also review role bindings, bootstrap tokens and Secrets: new keys do not change them."
                 ),
-                tr!("Take a new backup: the existing ones contain the old files."),
+                tr!("Take a new backup now: existing backups predate this change."),
             ],
             None => Vec::new(),
         }

@@ -1,6 +1,8 @@
 # Chinese for the texts in src/app: the English text of the code, then the Chinese.
-"blocked by {count}; nothing was changed": "已阻断：{count}；没有做任何改动"
-"blocked: no master has a client certificate for etcd that banister can read; nothing was changed": "已阻断：无法从任何 master 读取 etcd 的客户端证书；没有做任何改动"
+"blocked by {count}; {state}": "已阻断：{count}；{state}"
+"blocked: no master has a client certificate for etcd that banister can read; {state}": "已阻断：无法从任何 master 读取 etcd 的客户端证书；{state}"
+"nothing was changed": "没有做任何改动"
+"the changes of the earlier stages remain in place": "之前各阶段的改动仍然有效"
 "[run] failed: {e}": "[run] 失败：{e}"
 "the run log does not identify its cluster, and no master here has its rollback copies {name}": "任务日志没有记录所属集群，本集群的 master 上也没有它的回滚副本 {name}"
 "[run] run log: {path}": "[run] 任务日志：{path}"

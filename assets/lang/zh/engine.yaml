@@ -8,6 +8,7 @@
 "etcd on {host} restarts, but only if the other voters have quorum without it": "{host} 上的 etcd 会重启，前提是其余 voter 仍能维持 quorum"
 "This step stopped halfway, and its last result is unknown. A retry checks the hosts first.": "此步骤只完成了一部分，最后一个操作的结果未知。重试会先检查主机。"
 "This step stopped halfway. A retry checks the hosts first, then continues.": "此步骤只完成了一部分。重试会先检查主机，然后继续。"
+"The actions that have run so far have no rollback.": "已执行的操作没有对应的回滚操作。"
 "It cannot be rolled back now: {why}": "目前无法回滚：{why}"
 "now, or later with banister undo": "现在，或之后用 banister undo"
 "{error}; not rolled back: {left}": "{error}；未回滚：{left}"

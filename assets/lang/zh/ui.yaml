@@ -303,6 +303,7 @@
 "Logs": "日志"
 "Checking all hosts; this changes nothing.": "正在检查所有主机，不做任何改动。"
 "✗ BLOCKED: nothing was changed. Fix this, then press r.": "✗ 受阻：未做任何改动。解决以下问题后按 r。"
+"✗ BLOCKED: the repair is not complete. Fix this, then press r.": "✗ 受阻：修复尚未完成。解决以下问题后按 r。"
 "✓ There is nothing to do.": "✓ 无需任何操作。"
 "phase": "阶段"
 "steps": "步骤"

@@ -55,7 +55,7 @@ pub async fn run(found: &Hosts, change: &NamedChange, args: &ChangeArgs, theme: 
         console.say(file.iter().flat_map(plain::file_diff));
         return Ok(console.end(Box::pin(plan::print(&session, &task, start, console)).await));
     }
-    match no_tui::admit(&edited, start, &args.apply.powered_off, console) {
+    match no_tui::admit(&edited, start, no_tui::Position::First, &args.apply.powered_off, console) {
         Ok(prepared) => Box::pin(save_and_run(&edited, &task, &prepared, file, flags, console)).await,
         Err(ending) => Ok(console.end(ending)),
     }

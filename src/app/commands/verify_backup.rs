@@ -67,7 +67,7 @@ async fn test_on_hosts(
     let task = Task::whole(VerifyBackup::of(&intact.backup, args.identity.clone()));
     let start = no_tui::start_from(&session, &task, checked, console).await;
     let flags = Flags { approve: Risk::Reversible, take_over: args.take_over_lock, ..Flags::default() };
-    let ending = no_tui::run_one(hosts, &task, start, flags, &[], console).await;
+    let ending = no_tui::run_one(hosts, &task, start, no_tui::Position::First, flags, &[], console).await;
     report.add(match ending.outcome {
         Outcome::Done => Part::TrialRestore.is(Verdict::Passed, trs!("etcd starts on the data, which fits its quota")),
         Outcome::Failed => Part::TrialRestore.is(Verdict::Failed, trs!("see the error above")),

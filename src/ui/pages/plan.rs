@@ -53,7 +53,14 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let is_restore = matches!(run.intent.goal, Goal::Restore(_));
     let is_repair = matches!(run.intent.goal, Goal::Repair(_));
     if of(Severity::Block).next().is_some() {
-        sheet.entitle(trs!("✗ BLOCKED: nothing was changed. Fix this, then press r."), Tone::Bad);
+        if let Goal::Repair(repair) = &run.intent.goal
+            && let Some(progress) = repair.progress()
+        {
+            sheet.entitle(trs!("✗ BLOCKED: the repair is not complete. Fix this, then press r."), Tone::Bad);
+            sheet.body.prose(&progress, Tone::Plain);
+        } else {
+            sheet.entitle(trs!("✗ BLOCKED: nothing was changed. Fix this, then press r."), Tone::Bad);
+        }
         for finding in of(Severity::Block) {
             sheet.body.separate();
             sheet.add_finding(finding);

@@ -34,3 +34,13 @@ fn approving_all_overwrites_no_quorum() {
 fn a_scenario_reads_no_file_of_this_machine() {
     assert_ends("restore practice:lost-quorum --snapshot prod.db", 2, "cannot use backups on this machine");
 }
+
+#[test]
+fn a_repair_that_is_blocked_later_admits_its_earlier_changes() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("dead-worker.yaml");
+    let moved = include_str!("../../../assets/practice/new-addresses.yaml");
+    std::fs::write(&path, format!("{moved}faults: [{{ fault: host-down, host: node02 }}]\n")).unwrap();
+    let line = format!("practice {} --fast", path.display());
+    assert_ends(&line, 4, "blocked by 1 finding; the changes of the earlier stages remain in place");
+}

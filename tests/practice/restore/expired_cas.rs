@@ -56,6 +56,7 @@ async fn the_lost_masters_are_to_be_deleted_and_not_started() {
     let told = expired_without_quorum("kubeadm").run_all(Repair::default()).await;
     told.says("these lost masters are deleted: master02, master03");
     assert!(!told.text.contains("make them reachable"), "{}", told.text);
+    assert_eq!(told.text.matches("Take a new backup").count(), 1, "{}", told.text);
 }
 
 #[tokio::test(start_paused = true)]

@@ -9,5 +9,5 @@ mod signals;
 
 pub use connect::{asker, check, start_from};
 pub use console::{Console, print_lines, print_messages};
-pub use run::{ByFlags, admit, execute, run, run_one};
+pub use run::{ByFlags, Position, admit, execute, run, run_one};
 pub use signals::until_signal;

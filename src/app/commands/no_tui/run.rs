@@ -28,16 +28,25 @@ use crate::{
     ui::plain::json::Record,
 };
 
+/// Whether the same command has already completed another run.
+#[derive(Clone, Copy)]
+pub enum Position {
+    First,
+    Later,
+}
+
 pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String], console: &Console) -> Ending {
     let (session, mut checked) = check(hosts, console).await;
     let mut task = session.instead(&task.goal, &checked).map_or_else(|| task.clone(), |goal| Task { goal, ..*task });
+    let mut position = Position::First;
     loop {
         let start = start_from(&session, &task, checked, console).await;
         let then = start.prepared.iter().flatten().find_map(|prepared| prepared.then.clone());
-        let ending = run_one(hosts, &task, start, flags, powered_off, console).await;
+        let ending = run_one(hosts, &task, start, position, flags, powered_off, console).await;
         let Some(next) = then.filter(|_| ending.outcome == Outcome::Done) else { return ending };
         console.say([tr!("[run] next: {title}", title = next.title())]);
         task = Task::whole(next);
+        position = Position::Later;
         checked = session.check().await;
     }
 }
@@ -46,26 +55,37 @@ pub async fn run_one(
     hosts: &Hosts,
     task: &Task,
     start: Start,
+    position: Position,
     flags: Flags,
     powered_off: &[String],
     console: &Console,
 ) -> Ending {
-    match admit(hosts, start, powered_off, console) {
+    match admit(hosts, start, position, powered_off, console) {
         Ok(prepared) => execute(hosts, task, &prepared, flags, console).await.ending,
         Err(ending) => ending,
     }
 }
 
 /// Returns the steps if they may run. Otherwise, it prints the reason.
-pub fn admit(hosts: &Hosts, start: Start, powered_off: &[String], console: &Console) -> Result<Prepared, Ending> {
+pub fn admit(
+    hosts: &Hosts,
+    start: Start,
+    position: Position,
+    powered_off: &[String],
+    console: &Console,
+) -> Result<Prepared, Ending> {
     let Start { checked, prepared, .. } = start;
     let Some(prepared) = prepared else {
+        let state = match position {
+            Position::First => trs!("nothing was changed"),
+            Position::Later => trs!("the changes of the earlier stages remain in place"),
+        };
         let why = match checked.observed.blocking().len() {
             0 => {
-                tr!("blocked: no master has a client certificate for etcd that banister can read; nothing was changed")
+                tr!("blocked: no master has a client certificate for etcd that banister can read; {state}", state)
             }
             count => {
-                tr!("blocked by {count}; nothing was changed", count = tr!("{n} finding" | "{n} findings" % count))
+                tr!("blocked by {count}; {state}", state, count = tr!("{n} finding" | "{n} findings" % count))
             }
         };
         console.say([format!("[run] {why}")]);
