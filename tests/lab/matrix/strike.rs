@@ -73,6 +73,27 @@ fn full(dir: &str) -> String {
     )
 }
 
+/// A script that undoes [`full`]. Like a real disk, the directory keeps every change that was made in the meantime,
+/// including half-written files. Other files keep their inodes, because containers may have mounted them.
+fn make_room(dir: &str) -> String {
+    format!(
+        r#"set -e
+install -d /run/full
+mount --bind {dir} /run/full
+umount {dir}
+cd {dir}
+older=$(find . -xdev ! -cnewer /run/full/.filler)
+printf '%s\n' "$older" | while read -r path; do
+  [ -e "/run/full/$path" ] || [ -L "/run/full/$path" ] || rm -rf "$path"
+done
+(cd /run/full && find . -cnewer .filler ! -name .filler | tar --no-recursion -cT -) | tar -xp
+umount /run/full
+rmdir /run/full
+# Services that systemd started in the meantime with their own mounts still see the full directory.
+systemctl stop systemd-hostnamed"#
+    )
+}
+
 /// A run that is struck there; whether it was. One that gets past that step is ended: the next ones have something left to
 /// strike at. `grow` is the command, up to the risk.
 fn struck(lab: &Lab, desk: &Desk, add: &[&str], step: &str, at: At, fault: Fault) -> (bool, Ran) {
@@ -153,8 +174,7 @@ fn fix(lab: &Lab, desk: &Desk, fault: Fault) {
     match fault {
         Cut(host) => drop(lab.lab(["heal", host])),
         Stopped(host) => drop(lab.on(host, "systemctl start etcd")),
-        // Services that systemd started in the meantime with their own mounts still see the full directory.
-        Full(host, dir) => drop(lab.on(host, &format!("umount {dir} && systemctl stop systemd-hostnamed"))),
+        Full(host, dir) => drop(lab.on(host, &make_room(dir))),
         Rebooted(host) => wait_for("the host to be up again", Duration::from_mins(1), || {
             let out = lab.try_on(host, "systemctl is-active ssh");
             if out.status.success() { Ok(()) } else { Err(format!("{host} is not up")) }
