@@ -87,9 +87,9 @@ pub(super) fn block_last_master(view: &View<'_>, old: &Node) {
     view.on(None).block(
         Code::ClusterOrder,
         trs!("the cluster file removes all existing masters"),
-        trs!("banister adds masters to a running cluster, and copies files from one of its masters."),
+        trs!("banister reaches etcd through a master that stays in the cluster, and copies files from it."),
         tr!(
-            "Add the new masters first, without `remove: true` for {host}. Then remove it in a second run.",
+            "Delete `remove: true` from the entry of {host}. To replace it, add the new masters first, and remove it in a second run.",
             host = old.name.plain()
         ),
     );
