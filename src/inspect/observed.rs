@@ -153,7 +153,8 @@ impl Observed {
         self.findings.iter().flat_map(Finding::with_causes)
     }
 
-    /// Whether the components of a master would start again after a reboot. `None` if its files were not read.
+    /// Whether the components of a master would start again after a reboot. `None` if its files were not read, or if
+    /// the reboot would turn on a firewall or SELinux, whose effect is unknown.
     pub fn survives_reboot(&self, host: &HostName) -> Option<bool> {
         let seen = self.host(host).filter(|seen| seen.needs.is_some())?;
         let prevents_start = |finding: &Finding| match finding.code {
@@ -177,7 +178,8 @@ impl Observed {
         let mut certs = files.filter(|file| !file.readers.is_empty()).filter_map(|file| file.parsed.certs.first());
         let is_stopped = |outage: &Outage| outage.state == State::Unit("inactive".into());
         let keeps_failing = seen.outages.iter().any(|outage| outage.has_own_cause() && !is_stopped(outage));
-        Some(!keeps_failing && !own.any(prevents_start) && certs.all(|cert| cert.valid_at(now)))
+        let starts = !keeps_failing && !own.any(prevents_start) && certs.all(|cert| cert.valid_at(now));
+        if starts && !seen.facts.off_until_reboot.is_none() { None } else { Some(starts) }
     }
 
     pub fn blocking(&self) -> Vec<Finding> {

@@ -24,6 +24,8 @@ pub struct Protection {
     /// What all existing masters have on, and banister cannot turn on here.
     pub lacking: Protections,
     pub passage: Passage,
+    /// Whether firewalld is stopped, but its unit must still be disabled so that it stays off after a reboot.
+    pub disables_firewalld: bool,
 }
 
 impl Protection {
@@ -36,10 +38,18 @@ impl Protection {
     pub(super) fn among<'a>(choice: FirewallChoice, own: &Facts, masters: impl Iterator<Item = &'a Facts>) -> Self {
         let now = Protections::of(own);
         let masters: Vec<_> = masters.map(Protections::of).collect();
-        let unchanged = Self { now, wanted: now, lacking: Protections::default(), passage: Passage::Untouched };
+        let unchanged = Self {
+            now,
+            wanted: now,
+            lacking: Protections::default(),
+            passage: Passage::Untouched,
+            disables_firewalld: false,
+        };
         match choice {
             FirewallChoice::Match if !masters.is_empty() => Self::like(own, &masters),
-            FirewallChoice::Disable => Self { wanted: Protections::default(), ..unchanged },
+            FirewallChoice::Disable => {
+                Self { wanted: Protections::default(), disables_firewalld: own.off_until_reboot.firewalld, ..unchanged }
+            }
             FirewallChoice::OpenPorts if now.has_firewall() => Self { passage: Passage::Ports, ..unchanged },
             FirewallChoice::Match | FirewallChoice::OpenPorts | FirewallChoice::Keep => unchanged,
         }
@@ -50,7 +60,8 @@ impl Protection {
         let now = Protections::of(own);
         let all = |has: fn(&Protections) -> bool| masters.iter().all(has);
         let usual = Protections { firewalld: all(|m| m.firewalld), ufw: all(|m| m.ufw), selinux: all(|m| m.selinux) };
-        let mut wanted = if masters.iter().any(|master| master.has_firewall()) { now } else { Protections::default() };
+        let any_has_firewall = masters.iter().any(|master| master.has_firewall());
+        let mut wanted = if any_has_firewall { now } else { Protections::default() };
         if !now.has_firewall() {
             wanted.firewalld = usual.firewalld && own.firewalld == "inactive";
             wanted.ufw = usual.ufw && own.ufw == "inactive";
@@ -68,7 +79,8 @@ impl Protection {
             (true, false) => Passage::Ports,
             (true, true) => Passage::Rules,
         };
-        Self { now, wanted, lacking, passage }
+        let disables_firewalld = own.off_until_reboot.firewalld && !any_has_firewall;
+        Self { now, wanted, lacking, passage, disables_firewalld }
     }
 
     pub fn to_turn_off(self) -> Protections {

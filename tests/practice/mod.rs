@@ -10,6 +10,7 @@ mod endpoint;
 mod etcd_settings;
 mod faults;
 mod faults_kube;
+mod firewall;
 mod full_disk;
 mod groups;
 mod guard;

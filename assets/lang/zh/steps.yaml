@@ -628,6 +628,7 @@
 "copy the key into the directory of the CA certificate on a master, or set `layout.kubernetes.issue_dir` to the key's directory; if you use an external CA, request the certificate from it. Then run again": "把私钥复制到某台 master 的 CA 证书所在目录，或把 `layout.kubernetes.issue_dir` 设为私钥所在目录；使用外部 CA 时，向它申请证书。然后重新运行"
 "{cert} is older than the certificate in use": "{cert} 比正在使用的证书旧"
 "The local snapshot is a security risk: it contains every Secret, so protect it like a private key.": "本机的快照存在安全风险：其中包含所有 Secret，应像私钥一样妥善保管。"
+"Disabling firewalld weakens security: it no longer starts at boot.": "禁用 firewalld 会降低安全性：它不再开机自启。"
 "Adding the masters' firewall rules weakens security: more ports become reachable.": "添加 master 的防火墙规则会降低安全性：可访问的端口将增多。"
 "not running as configured: {names}": "未按配置运行：{names}"
 "restarting kubelet ends the back-off of failed pods; running pods are not affected": "重启 kubelet 可结束失败 Pod 的退避等待，不影响正在运行的 Pod"

@@ -6,7 +6,10 @@ print_protections() {
   if have firewall-cmd || have firewalld; then
     case $(briefly systemctl is-active firewalld 2>/dev/null) in
       active | activating | reloading) echo firewalld=active ;;
-      *) echo firewalld=inactive ;;
+      *)
+        echo firewalld=inactive
+        [ "$(briefly systemctl is-enabled firewalld 2>/dev/null)" != enabled ] || echo at_boot=firewalld
+        ;;
     esac
   else
     echo firewalld=absent
@@ -23,7 +26,10 @@ print_protections() {
   done
   case $(first_line /sys/fs/selinux/enforce) in
     1) echo selinux=Enforcing ;;
-    0) echo selinux=Permissive ;;
+    0)
+      echo selinux=Permissive
+      if grep -qs '^SELINUX=enforcing' /etc/selinux/config && ! grep -qsw enforcing=0 /proc/cmdline; then echo at_boot=selinux; fi
+      ;;
     *) if [ -e /etc/selinux/config ]; then echo selinux=Disabled; else echo selinux=absent; fi ;;
   esac
 }

@@ -56,6 +56,7 @@ codes! {
     HostReadOnly = "host.read-only",
     HostSpaceUnknown = "host.disk-space-unknown",
     HostFirewall = "host.firewall-on",
+    HostFirewallAtBoot = "host.firewall-on-at-boot",
     HostArchitecture = "host.architecture-differs",
     HostAddress = "host.address-missing",
     HostAddressChanged = "host.address-changed",

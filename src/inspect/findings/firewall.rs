@@ -16,6 +16,7 @@ pub(super) fn check(view: &View<'_>, node: &Node, facts: &Facts) {
     let peer = view.cluster.ports.etcd_peer;
     let now = Protections::of(facts);
     let on = tr!("{on} active", on = now.names());
+    check_next_boot(view, node, facts);
     if node.role == Role::New {
         check_new(view, node, protection(view, facts), on);
         check_own_rules(view, node, facts);
@@ -29,6 +30,39 @@ pub(super) fn check(view: &View<'_>, node: &Node, facts: &Facts) {
                 client,
                 peer
             ),
+        );
+    }
+}
+
+/// Reports the protections that a reboot would turn on. No connection test can reveal what they would block.
+fn check_next_boot(view: &View<'_>, node: &Node, facts: &Facts) {
+    let planned = (node.role == Role::New).then(|| protection(view, facts));
+    let returning = facts.off_until_reboot.without(planned.map(|planned| planned.wanted).unwrap_or_default());
+    let stopped = trs!("firewalld is stopped, but will start at the next boot");
+    if planned.is_some_and(|planned| planned.disables_firewalld) {
+        view.on(node).info(
+            Code::HostFirewallAtBoot,
+            stopped,
+            trs!("It could then block etcd and the API, so banister disables it when it prepares the host."),
+            trs!("No action needed. To leave it enabled, set `firewall: keep` in the cluster file."),
+        );
+    } else if returning.firewalld {
+        view.on(node).warn(
+            Code::HostFirewallAtBoot,
+            stopped,
+            trs!("After a reboot, its rules may block etcd and the API on this host."),
+            trs!(
+                "To keep it off, run `systemctl disable firewalld` on this host. To use it, allow the cluster's \
+                 ports with `firewall-offline-cmd`, and then start it."
+            ),
+        );
+    }
+    if returning.selinux {
+        view.on(node).warn(
+            Code::HostFirewallAtBoot,
+            trs!("SELinux is permissive, but will be enforcing after the next boot"),
+            trs!("After a reboot, SELinux may deny the control plane access to its files."),
+            trs!("To keep it permissive, set `SELINUX=permissive` in /etc/selinux/config on this host."),
         );
     }
 }

@@ -56,7 +56,7 @@ fn hosts(cluster: &Cluster, observed: &Observed) -> String {
     parts.join(", ")
 }
 
-/// `None` if the files of no master were read.
+/// `None` if the result is unknown for all masters.
 fn reboot(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let with = |result| {
         let hosts = cluster.masters.keep.iter().chain(&cluster.etcd_hosts.keep).map(|node| &node.name);

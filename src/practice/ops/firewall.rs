@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-const SELINUX: &str = "/etc/selinux/config";
+pub(super) const SELINUX: &str = "/etc/selinux/config";
 
 fn systemctl(world: &mut World, name: &HostName, verb: UnitVerb) -> Result<(), Done> {
     let (status, stderr) = units::systemctl(world, name, verb, "firewalld");

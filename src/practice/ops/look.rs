@@ -12,7 +12,7 @@ use crate::{
         etcd::{disk, tools},
         files::{Entry, Errno, Kind, sha256, size},
         host::Host,
-        kube,
+        kube, units,
         world::World,
     },
     remote::{
@@ -179,9 +179,16 @@ pub fn facts(world: &World, host: &Host, ports: &[u16], space: &[PathBuf], progr
     if !ports.is_empty() {
         let on = |active: bool| if active { "active" } else { "inactive" };
         add("firewalld", if host.firewalld.is_none() { "absent" } else { on(host.firewalld_active()) });
+        if !host.firewalld_active() && units::enabled(host, "firewalld") {
+            add("at_boot", "firewalld");
+        }
         add("ufw", host.ufw.as_ref().map_or("absent", |(active, _)| on(*active)));
         let selinux = |enforcing: bool| if enforcing { "Enforcing" } else { "Permissive" };
         add("selinux", host.selinux.map_or("absent", selinux));
+        let config = host.files.text(super::firewall::SELINUX).unwrap_or_default();
+        if host.selinux == Some(false) && config.lines().any(|line| line.starts_with("SELINUX=enforcing")) {
+            add("at_boot", "selinux");
+        }
     }
     for port in ports {
         // One line per listener: etcd has one for each address.

@@ -19,6 +19,7 @@
 //! | `entries` | number of entries, a space, the requested path | `ls -A`, if the path is a directory |
 //! | `firewalld`, `ufw` | `active`, `inactive`, `absent` | the unit; `ufw.conf` |
 //! | `selinux` | `Enforcing`, `Permissive`, `Disabled`, `absent` | selinuxfs, `getenforce`; like the firewalls, only with ports |
+//! | `at_boot` | `firewalld` or `selinux`, if it is off only until a reboot | the unit; `/etc/selinux/config`; only with ports |
 //! | `filter` | a unit that loads firewall rules at boot | its link in `/etc/systemd/system`; only with ports |
 //! | `listen` | port, a space, program (may be empty) | `ss -ltnp`, else `/proc/net/tcp` and `tcp6` |
 //! | `program` | requested name, a space, path | `command -v` |
@@ -34,7 +35,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use super::{Script, as_words, script, shell::bad_line};
+use super::{Script, as_words, firewall::Protections, script, shell::bad_line};
 use crate::remote::clean;
 
 /// Facts about one host.
@@ -69,6 +70,8 @@ pub struct Facts {
     pub ufw: String,
     /// `Enforcing`, `Permissive`, `Disabled` or `absent`.
     pub selinux: String,
+    /// The protections that are off now, but that the next boot turns on.
+    pub off_until_reboot: Protections,
     /// The unit that loads rules of nftables or iptables at boot.
     pub packet_filter: Option<String>,
     /// Port and program of each listener on the requested ports. The program is empty if it is unknown.
@@ -134,6 +137,8 @@ pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Res
             "entries" => facts.entries.extend(counted(&value)),
             "firewalld" => facts.firewalld = value,
             "ufw" => facts.ufw = value,
+            "at_boot" if value == "firewalld" => facts.off_until_reboot.firewalld = true,
+            "at_boot" if value == "selinux" => facts.off_until_reboot.selinux = true,
             "filter" => facts.packet_filter = Some(value),
             "selinux" => facts.selinux = value,
             "listen" => {

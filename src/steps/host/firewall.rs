@@ -9,6 +9,7 @@ use crate::{
     inspect::protection::{Passage, Protection},
     remote::{
         Facts,
+        op::UnitVerb,
         script::firewall::{Protections, Rule},
     },
     steps::prelude::*,
@@ -19,6 +20,7 @@ use crate::{
 pub struct FirewallChanges {
     off: Protections,
     on: Protections,
+    disables_firewalld: bool,
     ports: Vec<u16>,
     rules: Vec<Rule>,
     /// Rules of the masters with a zone, service or profile that this host does not know.
@@ -49,7 +51,12 @@ async fn rules_of_masters(cx: &Ctx, node: &Node, firewalls: Protections) -> Resu
 impl FirewallChanges {
     pub async fn read(cx: &Ctx, node: &Node, facts: &Facts) -> Result<Self> {
         let protection = Protection::of(&cx.cluster, &cx.observed, facts);
-        let mut changes = Self { off: protection.to_turn_off(), on: protection.to_turn_on(), ..Self::default() };
+        let mut changes = Self {
+            off: protection.to_turn_off(),
+            on: protection.to_turn_on(),
+            disables_firewalld: protection.disables_firewalld,
+            ..Self::default()
+        };
         match protection.passage {
             Passage::Untouched => {}
             Passage::Ports => changes.ports = cx.on(&node.name).closed_ports(needed_ports(cx).into()).await?,
@@ -83,7 +90,11 @@ impl FirewallChanges {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.off.is_none() && self.on.is_none() && self.ports.is_empty() && self.rules.is_empty()
+        self.off.is_none()
+            && self.on.is_none()
+            && !self.disables_firewalld
+            && self.ports.is_empty()
+            && self.rules.is_empty()
     }
 
     /// A firewall gets its rules before it starts, and loses them after it has stopped.
@@ -94,6 +105,13 @@ impl FirewallChanges {
             plan.note(trs!(
                 "to keep the firewall and open the ports instead, set `firewall: open-ports` in the cluster file"
             ));
+        }
+        if self.disables_firewalld {
+            // The rollback must not start it, because its rules may never have allowed SSH.
+            let systemctl = |verb| Do::Systemctl { verb, unit: "firewalld".into() };
+            plan.run(host, systemctl(UnitVerb::Disable));
+            plan.undo_run(host, systemctl(UnitVerb::Enable));
+            plan.warn(tr!("Disabling firewalld weakens security: it no longer starts at boot."));
         }
         if !self.ports.is_empty() {
             plan.run(host, Do::OpenPorts { ports: self.ports.clone() });

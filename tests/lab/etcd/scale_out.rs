@@ -1,13 +1,13 @@
 //! Three to five without a screen, on the versions of etcd that the Kubernetes tests do not run.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::{
     banister::Desk,
     bar::Figures,
     defrag,
     discover::Operator,
-    hosts::{Lab, say},
+    hosts::{Lab, say, wait_for},
     results::{Processes, assert_added, assert_desk_is_tidy, assert_nothing_left},
     writer::Writer,
 };
@@ -49,6 +49,27 @@ fn new_masters_get_the_firewall_of_the_existing_ones() {
     desk.run(&["undo", "--no-tui", "--auto-approve", "all"], &lab.cluster_file()).with_code(0);
     assert_eq!(lab.on("master04", state), "enabled\nno\nno\n");
     assert_eq!(lab.on("master05", state), "disabled\n");
+}
+
+#[test]
+#[ignore = "too long for CI; tests/lab/run --all-faults runs it"]
+fn a_stopped_firewalld_stays_off_after_a_reboot() {
+    let lab = Lab::up("3.4.23");
+    lab.on("master04", "systemctl stop firewalld");
+    let state = || lab.on("master04", "systemctl is-enabled firewalld; systemctl is-active firewalld; true");
+    assert_eq!(state(), "enabled\ninactive\n");
+    let desk = Desk::new();
+    desk.add(&lab.cluster_file(), "all").with_code(0);
+
+    lab.lab(["reboot", "master04"]);
+    wait_for("all members to be healthy", Duration::from_mins(1), || {
+        let ran = desk.run(&["check"], &lab.cluster_file());
+        if ran.code == Some(0) { Ok(()) } else { Err(ran.last()) }
+    });
+    assert_eq!(state(), "disabled\ninactive\n");
+
+    desk.run(&["undo", "--no-tui", "--auto-approve", "all"], &lab.cluster_file()).with_code(0);
+    assert_eq!(state(), "enabled\ninactive\n");
 }
 
 /// No learners: the voter path.

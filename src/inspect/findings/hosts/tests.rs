@@ -129,6 +129,43 @@ fn a_firewall_warns_only_where_nothing_will_be_done_about_it() {
 }
 
 #[test]
+fn a_stopped_firewalld_that_starts_at_boot_warns_unless_banister_changes_it() {
+    let masters = ["master01", "master02", "master03"];
+    for (choice, protected_masters, warns) in [
+        (FirewallChoice::Match, 0, false),
+        (FirewallChoice::Match, 1, true),
+        (FirewallChoice::Match, 3, false),
+        (FirewallChoice::Disable, 3, false),
+        (FirewallChoice::OpenPorts, 0, true),
+        (FirewallChoice::Keep, 0, true),
+    ] {
+        let mut base = Base::healthy();
+        base.cluster.firewall = choice;
+        for master in &masters[..protected_masters] {
+            base.facts(master).firewalld = "active".into();
+        }
+        base.facts("master04").firewalld = "inactive".into();
+        base.facts("master05").firewalld = "inactive".into();
+        base.facts("master04").off_until_reboot.firewalld = true;
+        if warns {
+            base.assert_found(Warn, "will start at the next boot", "systemctl disable firewalld");
+        } else {
+            base.assert_quiet();
+        }
+    }
+}
+
+#[test]
+fn protections_that_a_reboot_would_turn_on_are_reported_on_existing_masters() {
+    let mut base = Base::healthy();
+    base.facts("master01").off_until_reboot.firewalld = true;
+    base.facts("master02").off_until_reboot.selinux = true;
+    base.assert_found(Warn, "will start at the next boot", "systemctl disable firewalld");
+    base.assert_found(Warn, "will be enforcing after the next boot", "SELINUX=permissive");
+    base.assert_unblocked();
+}
+
+#[test]
 fn a_new_master_without_the_protection_of_the_others_is_a_warning() {
     let mut base = Base::healthy();
     for master in ["master01", "master02", "master03"] {
