@@ -166,9 +166,11 @@ mod tests {
     #[test]
     fn one_gets_it_and_the_other_is_told_who_has_it() {
         let machine = Machine::new();
+        let started = jiff::Timestamp::now().as_second();
         let (status, lock, said) = machine.take("a", 60, None);
+        let elapsed = jiff::Timestamp::now().as_second() - started;
         assert_eq!((status, &*lock.holder.who), (0, "ann@jump; rm -rf '$HOME'"), "{said}");
-        assert!((59..=60).contains(&lock.left), "{lock}");
+        assert!((60 - elapsed..=60).contains(&lock.left), "{lock}");
         let (status, seen, _) = machine.take("b", 60, None);
         assert_eq!((status, seen.holder), (HELD, lock.holder.clone()));
         assert_eq!(machine.take("a", 60, None).0, 0, "an answer that was lost is asked for again");
