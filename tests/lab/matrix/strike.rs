@@ -47,6 +47,9 @@ pub enum At {
 /// How long a line stays cut where the run outlives it: less than the program waits for a host.
 const CUT: Duration = Duration::from_secs(45);
 
+/// A controller-manager exits whenever a fault costs it its Lease, and kubelet delays repeated restarts by up to five minutes.
+const RECOVERS: Duration = Duration::from_mins(6);
+
 use At::{Act, Done, Running, Titled};
 use Fault::{Cut, Frozen, Full, Killed, NoRoomForJournal, Rebooted, Stopped};
 
@@ -183,7 +186,7 @@ fn fix(lab: &Lab, desk: &Desk, fault: Fault) {
     }
     // A member that was down must reconnect first, so wait until the preflight check finds no blocker.
     if !matches!(fault, Killed | NoRoomForJournal(_)) {
-        wait_for("a survey where nothing blocks", Duration::from_mins(1), || {
+        wait_for("a survey where nothing blocks", RECOVERS, || {
             let ran = desk.run(&["check"], &lab.cluster_file());
             if ran.code == Some(0) { Ok(()) } else { Err(ran.last()) }
         });
