@@ -24,6 +24,7 @@
 "the user {user}": "用户 {user}"
 "its hostname": "它的主机名"
 "its packages": "它的软件包"
+"{host} runs a control plane, and the member list cannot be read: {why}": "{host} 上运行着控制平面，但无法读取成员列表：{why}"
 "{host} has etcd's data, and the member list cannot be read: {why}": "{host} 上有 etcd 数据，但无法读取成员列表：{why}"
 "fix etcd first, then run again": "先修复 etcd，然后重新运行"
 "{host} is an etcd member, and would lose {what}": "{host} 是 etcd 成员，却会失去 {what}"

@@ -6,7 +6,11 @@ use super::Review;
 use crate::{
     cluster::{EtcdLayout, EtcdPair, HostName, Installed, KubeLayout, Role, is_named_after, quorum},
     guard::{GuardError, Impact, MemberKey, Rule, Thing},
-    inspect::{POD_PROGRAMS, kubeadm::manifest, read_running},
+    inspect::{
+        POD_PROGRAMS,
+        kubeadm::{CONTROL_PLANE, manifest},
+        read_running,
+    },
     remote::{
         etcd::{Member, Membership, wal::StoredMember},
         op::{Effect, Service},
@@ -263,7 +267,8 @@ impl Review<'_> {
             None if *effect == Effect::Uninstalls => trs!("its packages").into(),
             _ => return Ok(()),
         };
-        if !read_running(&self.remote, host).await?.iter().any(|c| c.program == Program::Apiserver) {
+        // Its apiserver may be down only because its etcd is.
+        if !read_running(&self.remote, host).await?.iter().any(|c| CONTROL_PLANE.contains(&c.program)) {
             return Ok(());
         }
         if let Ok(Some(member)) = self.member_on(host).await? {
@@ -273,6 +278,11 @@ impl Review<'_> {
                 &found,
                 self.how_to_remove(host, &format!("{:x}", member.id)),
             ));
+        } else if self.site.cluster.node(host).is_some_and(|node| node.role == Role::New)
+            && let Err(why) = self.membership().await
+        {
+            let found = tr!("{host} runs a control plane, and the member list cannot be read: {why}", host, why);
+            self.refuse(Rule::WholeVoters.broken(Some(host), &found, trs!("fix etcd first, then run again")));
         }
         Ok(())
     }
