@@ -53,6 +53,19 @@ impl Substitution {
         pem::rewrite(&addresses::rewrite(text, &self.addresses), &mut |group| self.replacements(group))
     }
 
+    /// The certificate that takes the place of this one, which is itself if it stays.
+    pub fn successor<'a>(&'a self, cert: &'a CertInfo) -> &'a CertInfo {
+        self.certs.get(&cert.fingerprint).unwrap_or(cert)
+    }
+
+    /// Replaces `old`, and every certificate that `old` was going to replace.
+    pub fn replace_cert(&mut self, old: &CertInfo, new: CertInfo) {
+        for successor in self.certs.values_mut().filter(|successor| *successor == old) {
+            successor.clone_from(&new);
+        }
+        self.certs.insert(old.fingerprint.clone(), new);
+    }
+
     /// Whether a copy of this certificate outside of banister's reach needs attention.
     pub fn outdates(&self, cert: &CertInfo) -> bool {
         self.bundles.iter().any(|bundle| {
@@ -72,7 +85,7 @@ impl Substitution {
         let mut new: Replacements = group.iter().map(successor).collect();
         let certs: Vec<_> = group.iter().enumerate().filter_map(|(at, block)| Some((at, block.cert()?))).collect();
         let leaf = certs.first().filter(|(_, cert)| !cert.is_ca);
-        let leaf = leaf.map(|&(at, cert)| (at, self.certs.get(&cert.fingerprint).unwrap_or(cert)));
+        let leaf = leaf.map(|&(at, cert)| (at, self.successor(cert)));
         for bundle in &self.bundles {
             let (places, present): (Vec<_>, Vec<_>) =
                 certs.iter().copied().filter(|(_, cert)| bundle.has(cert)).unzip();

@@ -130,10 +130,11 @@ impl Draft<'_> {
             ));
             return Ok(());
         };
-        let written =
-            self.survey.trusted_blocks().filter_map(Block::cert).filter(is_successor).find(|other| other.is_from(&ca));
+        let substitution = &self.transition.substitution;
+        let future = self.survey.trusted_blocks().filter_map(Block::cert).map(|other| substitution.successor(other));
+        let written = future.filter(is_successor).find(|other| other.is_from(&ca));
         let new = written.cloned().map_or_else(|| self.sign(cert, &ca, sans, None), Ok)?;
-        self.transition.substitution.certs.insert(cert.fingerprint.clone(), new);
+        self.transition.substitution.replace_cert(cert, new);
         Ok(())
     }
 
