@@ -45,6 +45,19 @@ pub fn with_servers(text: &str, existing: &[Spellings], new_masters: &[Spellings
     Ok(out)
 }
 
+/// The masters that a proxy knows, if it was left out when the others were added. That is only clear if a single upstream
+/// lists masters, and the file does not mention the others, not even in a comment. Otherwise, all masters are returned.
+pub fn known_masters(text: &str, existing: &[Spellings]) -> Result<Vec<Spellings>> {
+    let (mut blocks, includes) = parse(text)?;
+    blocks.retain(|block| existing.iter().any(|master| block.lists(master)));
+    let [only] = blocks.as_slice() else { return Ok(existing.to_vec()) };
+    let (known, missing): (Vec<_>, Vec<_>) = existing.iter().cloned().partition(|master| only.lists(master));
+    let lower = text.to_lowercase();
+    let is_mentioned = missing.iter().flatten().any(|name| lower.contains(&name.to_lowercase()));
+    let may_be_included = includes.iter().any(|(_, place)| place.start > only.at);
+    Ok(if is_mentioned || may_be_included { existing.to_vec() } else { known })
+}
+
 /// Takes the `old` servers out of each upstream that lists all existing masters. A server alone on its line takes the line with it.
 pub fn without_servers(text: &str, existing: &[Spellings], old: &Spellings) -> Result<String> {
     let mut out = text.to_owned();
@@ -319,6 +332,20 @@ mod tests {
         let out = added(&other).unwrap();
         assert!(out.starts_with("upstream other {\n  server 10.10.33.37:2379;\n}\n"));
         assert_eq!(out.matches("10.10.33.40").count(), 1);
+    }
+
+    #[test]
+    fn a_proxy_has_only_missed_a_master_if_nothing_suggests_that_it_was_left_out_on_purpose() {
+        let server = "server 10.10.33.38:6443;";
+        let missed = RUNBOOK.replace(server, "");
+        assert_eq!(known_masters(&missed, &three()).unwrap(), [node(37), node(39)]);
+        for unclear in [
+            RUNBOOK.replace(server, &format!("# {server}")),
+            RUNBOOK.replace(server, "include more.conf;"),
+            format!("upstream pinned {{ server 10.10.33.37:6443; }}\n{missed}"),
+        ] {
+            assert_eq!(known_masters(&unclear, &three()).unwrap(), three(), "{unclear}");
+        }
     }
 
     #[test]

@@ -51,8 +51,9 @@ impl Listed {
     pub fn of_nginx(cluster: &Cluster, list: &MasterList, text: &str) -> Result<Self, EditError> {
         let port = cluster.ports.api;
         let spelled = |nodes: &[Node]| nodes.iter().map(|n| spellings(cluster, n, port)).collect::<Vec<_>>();
-        let existing = spelled(&list.serving);
-        let after = nginx_conf::with_servers(text, &existing, &spelled(&list.new))?;
+        let serving = spelled(&list.serving);
+        let existing = nginx_conf::known_masters(text, &serving)?;
+        let after = nginx_conf::with_servers(text, &existing, &[serving, spelled(&list.new)].concat())?;
         let after = nginx_conf::without_servers(&after, &existing, &list.stale_spellings(cluster, port))?;
         Ok(Self { before: text.to_owned(), after, servers: nginx_conf::server_counts(text, &existing)? })
     }

@@ -68,6 +68,7 @@ fn five_masters_lose_two_for_a_while_and_become_three_again() {
     let proxies = workers::files(&lab);
     scales_out(&lab, &desk);
     workers::past_bad_ones(&lab, &proxies);
+    workers::one_catches_up(&lab, &proxies);
     outage::two_of_five_down(&lab);
     is_undone(&lab, &desk, Writer::start(&lab), &pristine);
     discover::finds_settings_in_variables_and_files_named_after_the_host(&lab);

@@ -3,6 +3,7 @@
 use crate::{
     banister::{ADD_ALL, Desk},
     hosts::{Lab, say},
+    masters::APPLY,
 };
 
 /// A worker's nginx.conf, and when its container was started.
@@ -17,10 +18,22 @@ pub fn files(lab: &Lab) -> Vec<String> {
     lab.workers.iter().map(|worker| proxy(lab, &worker.name).0).collect()
 }
 
+fn set_file(lab: &Lab, worker: &str, text: &str) {
+    lab.on(worker, &format!("cat >/opt/nginx/nginx.conf <<'END'\n{text}END\ndocker restart nginx-proxy"));
+}
+
+/// The first worker still has its `old` file when the scale-out is complete, as if the cluster file had omitted it.
+pub fn one_catches_up(lab: &Lab, old: &[String]) {
+    let complete = files(lab);
+    set_file(lab, &lab.workers[0].name, &old[0]);
+    Desk::new().run(&APPLY, &lab.cluster_file_of(5, "")).with_code(0);
+    assert_eq!(files(lab), complete);
+}
+
 /// Repeats the last phase of a complete scale-out, from the workers' `old` files. Of the four, banister changes one first, then two at a time.
 pub fn past_bad_ones(lab: &Lab, old: &[String]) {
     for (worker, text) in lab.workers.iter().zip(old) {
-        lab.on(&worker.name, &format!("cat >/opt/nginx/nginx.conf <<'END'\n{text}END\ndocker restart nginx-proxy"));
+        set_file(lab, &worker.name, text);
     }
     for master in lab.all_masters() {
         lab.on(&master.name, "find /root/backup -maxdepth 2 -name '*complete' -delete");
