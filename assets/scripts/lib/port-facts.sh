@@ -2,13 +2,23 @@
 # Prints the facts that only matter if facts.sh is asked about $ports. Asking systemd takes longer than all other facts together.
 have() { command -v "$1" >/dev/null 2>&1; }
 
+# Reads the links of a unit, which also works while systemd hangs. A masked unit is a link to /dev/null.
+starts_at_boot() {
+  [ ! -c "/etc/systemd/system/$1.service" ] || return 1
+  for file in /etc/systemd/system/*.wants/"$1.service"; do [ ! -e "$file" ] || return 0; done
+  return 1
+}
+
 print_protections() {
   if have firewall-cmd || have firewalld; then
     case $(briefly systemctl is-active firewalld 2>/dev/null) in
-      active | activating | reloading) echo firewalld=active ;;
+      active | activating | reloading)
+        echo firewalld=active
+        starts_at_boot firewalld || echo until_boot=firewalld
+        ;;
       *)
         echo firewalld=inactive
-        [ "$(briefly systemctl is-enabled firewalld 2>/dev/null)" != enabled ] || echo at_boot=firewalld
+        ! starts_at_boot firewalld || echo at_boot=firewalld
         ;;
     esac
   else
@@ -22,7 +32,7 @@ print_protections() {
     echo ufw=inactive
   fi
   for unit in nftables iptables netfilter-persistent; do
-    for file in /etc/systemd/system/*.wants/"$unit.service"; do [ ! -e "$file" ] || echo "filter=$unit"; done
+    ! starts_at_boot "$unit" || echo "filter=$unit"
   done
   case $(first_line /sys/fs/selinux/enforce) in
     1) echo selinux=Enforcing ;;

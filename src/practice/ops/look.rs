@@ -179,8 +179,8 @@ pub fn facts(world: &World, host: &Host, ports: &[u16], space: &[PathBuf], progr
     if !ports.is_empty() {
         let on = |active: bool| if active { "active" } else { "inactive" };
         add("firewalld", if host.firewalld.is_none() { "absent" } else { on(host.firewalld_active()) });
-        if !host.firewalld_active() && units::enabled(host, "firewalld") {
-            add("at_boot", "firewalld");
+        if host.firewalld_active() != units::enabled(host, "firewalld") {
+            add(if host.firewalld_active() { "until_boot" } else { "at_boot" }, "firewalld");
         }
         add("ufw", host.ufw.as_ref().map_or("absent", |(active, _)| on(*active)));
         let selinux = |enforcing: bool| if enforcing { "Enforcing" } else { "Permissive" };

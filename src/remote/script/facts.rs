@@ -20,6 +20,7 @@
 //! | `firewalld`, `ufw` | `active`, `inactive`, `absent` | the unit; `ufw.conf` |
 //! | `selinux` | `Enforcing`, `Permissive`, `Disabled`, `absent` | selinuxfs, `getenforce`; like the firewalls, only with ports |
 //! | `at_boot` | `firewalld` or `selinux`, if it is off only until a reboot | the unit; `/etc/selinux/config`; only with ports |
+//! | `until_boot` | `firewalld`, if it is on only until a reboot | the unit; only with ports |
 //! | `filter` | a unit that loads firewall rules at boot | its link in `/etc/systemd/system`; only with ports |
 //! | `listen` | port, a space, program (may be empty) | `ss -ltnp`, else `/proc/net/tcp` and `tcp6` |
 //! | `program` | requested name, a space, path | `command -v` |
@@ -72,6 +73,8 @@ pub struct Facts {
     pub selinux: String,
     /// The protections that are off now, but that the next boot turns on.
     pub off_until_reboot: Protections,
+    /// The protections that are on now, but not after the next boot. Only firewalld is checked for this.
+    pub on_until_reboot: Protections,
     /// The unit that loads rules of nftables or iptables at boot.
     pub packet_filter: Option<String>,
     /// Port and program of each listener on the requested ports. The program is empty if it is unknown.
@@ -139,6 +142,7 @@ pub fn parse(stdout: &str, asked_at: SystemTime, answered_at: SystemTime) -> Res
             "ufw" => facts.ufw = value,
             "at_boot" if value == "firewalld" => facts.off_until_reboot.firewalld = true,
             "at_boot" if value == "selinux" => facts.off_until_reboot.selinux = true,
+            "until_boot" if value == "firewalld" => facts.on_until_reboot.firewalld = true,
             "filter" => facts.packet_filter = Some(value),
             "selinux" => facts.selinux = value,
             "listen" => {

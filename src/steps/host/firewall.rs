@@ -21,6 +21,8 @@ pub struct FirewallChanges {
     off: Protections,
     on: Protections,
     disables_firewalld: bool,
+    /// Whether firewalld runs although it is disabled, or is stopped although it is enabled. A rollback restores both.
+    differs_at_boot: bool,
     ports: Vec<u16>,
     rules: Vec<Rule>,
     /// Rules of the masters with a zone, service or profile that this host does not know.
@@ -55,6 +57,7 @@ impl FirewallChanges {
             off: protection.to_turn_off(),
             on: protection.to_turn_on(),
             disables_firewalld: protection.disables_firewalld,
+            differs_at_boot: facts.on_until_reboot.firewalld || facts.off_until_reboot.firewalld,
             ..Self::default()
         };
         match protection.passage {
@@ -99,16 +102,19 @@ impl FirewallChanges {
 
     /// A firewall gets its rules before it starts, and loses them after it has stopped.
     pub fn plan(self, host: &HostName, plan: &mut Plan) {
+        let systemctl = |verb| Do::Systemctl { verb, unit: "firewalld".into() };
         if !self.off.is_none() {
             plan.run(host, Do::FirewallOff(self.off));
             plan.undo_run(host, Do::FirewallOn(self.off));
+            if self.off.firewalld && self.differs_at_boot {
+                plan.undo_run(host, systemctl(UnitVerb::Disable));
+            }
             plan.note(trs!(
                 "to keep the firewall and open the ports instead, set `firewall: open-ports` in the cluster file"
             ));
         }
         if self.disables_firewalld {
             // The rollback must not start it, because its rules may never have allowed SSH.
-            let systemctl = |verb| Do::Systemctl { verb, unit: "firewalld".into() };
             plan.run(host, systemctl(UnitVerb::Disable));
             plan.undo_run(host, systemctl(UnitVerb::Enable));
             plan.warn(tr!("Disabling firewalld weakens security: it no longer starts at boot."));
@@ -126,6 +132,9 @@ impl FirewallChanges {
         if !self.on.is_none() {
             plan.run(host, Do::FirewallOn(self.on));
             plan.undo_run(host, Do::FirewallOff(self.on));
+            if self.on.firewalld && self.differs_at_boot {
+                plan.undo_run(host, systemctl(UnitVerb::Enable));
+            }
         }
         if !self.rules.is_empty() {
             plan.undo_run(host, Do::RemoveRules { rules: self.rules });

@@ -56,7 +56,9 @@ fn new_masters_get_the_firewall_of_the_existing_ones() {
 fn a_stopped_firewalld_stays_off_after_a_reboot() {
     let lab = Lab::up("3.4.23");
     lab.on("master04", "systemctl stop firewalld");
-    let state = || lab.on("master04", "systemctl is-enabled firewalld; systemctl is-active firewalld; true");
+    lab.on("master05", "systemctl disable firewalld");
+    let state_of = |host| lab.on(host, "systemctl is-enabled firewalld; systemctl is-active firewalld; true");
+    let state = || state_of("master04");
     assert_eq!(state(), "enabled\ninactive\n");
     let desk = Desk::new();
     desk.add(&lab.cluster_file(), "all").with_code(0);
@@ -70,6 +72,7 @@ fn a_stopped_firewalld_stays_off_after_a_reboot() {
 
     desk.run(&["undo", "--no-tui", "--auto-approve", "all"], &lab.cluster_file()).with_code(0);
     assert_eq!(state(), "enabled\ninactive\n");
+    assert_eq!(state_of("master05"), "disabled\nactive\n");
 }
 
 /// No learners: the voter path.
