@@ -177,7 +177,9 @@ impl Condition for NodesReady {
         };
         let wanted: HashSet<_> = self.nodes.iter().collect();
         let own = all.iter().filter(|node| node.address.is_some_and(|at| wanted.contains(&at)));
-        let late = own.filter(|node| node.ready != Ready::Yes);
+        // A host can also have a Node under a former name, which never becomes Ready again.
+        let ready: HashSet<_> = own.clone().filter(|node| node.ready == Ready::Yes).map(|node| node.address).collect();
+        let late = own.filter(|node| !ready.contains(&node.address));
         Ok(late.map(|node| tr!("node {name} is not Ready", name = node.name)).collect())
     }
 }

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::remote::tls::{Roots, TlsClient};
 use crate::{
-    cluster::{Cluster, EtcdPair, HostName, Node},
+    cluster::{Cluster, EtcdPair, HostName, Node, Role},
     remote::{
         Reader, RemoteError,
         etcd::{EtcdAccess, EtcdLook, Membership, client_of},
@@ -69,7 +69,22 @@ pub async fn check_with(
     let once = &remote.cached_without(replaced.into_iter().map(entries::gone).chain(silent).collect());
     // The wait for a dead host runs beside all the rest.
     let early = join_all(others.iter().map(|node| once.prepare(&node.name, usual_looks(file, node))));
-    tokio::join!(early, Box::pin(compare(file, remote, once, progress))).1
+    let checked = tokio::join!(early, Box::pin(compare(file, remote, once, progress))).1;
+    let last = Box::pin(entries::last_to_leave(&checked.cluster, once)).await;
+    let Some(first) = last.first() else { return checked };
+
+    // Such a file cannot be applied, but its cluster must still be checked, backed up and repaired.
+    let mut checked = Box::pin(compare(&keeping(file, &last), remote, once, &|_| ())).await;
+    checked.block(vec![entries::removes_all(first)]);
+    checked
+}
+
+/// The cluster file without `remove: true` for these masters, unless a new master takes their name.
+fn keeping(file: &Cluster, masters: &[Node]) -> Cluster {
+    let mut changed = file.clone();
+    let kept = changed.masters.remove.extract_if(.., |old| masters.contains(old) && file.takes_name(old).is_none());
+    changed.masters.keep.splice(0..0, kept.map(|old| Node { role: Role::Existing, ..old }));
+    changed
 }
 
 async fn compare(file: &Cluster, remote: &Reader, once: &Reader, progress: &(dyn Fn(&HostName) + Sync)) -> Checked {

@@ -48,6 +48,31 @@ pub(super) async fn emptied(
     old
 }
 
+/// The masters that the cluster still depends on although the file removes them, because no other master would stay.
+pub(super) async fn last_to_leave(cluster: &Cluster, remote: &Reader) -> Vec<Node> {
+    let mut last = Vec::new();
+    for old in cluster.masters.remove.iter().filter(|_| cluster.masters.keep.is_empty()) {
+        let traces = MasterTraces::read(cluster, remote, old).await;
+        if traces.etcd_data || traces.is_started {
+            last.push(old.clone());
+        }
+    }
+    last
+}
+
+pub(super) fn removes_all(old: &Node) -> Finding {
+    let finding = Finding::block(
+        None,
+        trs!("the cluster file removes all existing masters"),
+        trs!("banister adds masters to a running cluster, and copies files from one of its masters."),
+        tr!(
+            "Delete `remove: true` from the entry of {host}. To replace it, add the new masters first, and remove it in a second run.",
+            host = old.name.plain()
+        ),
+    );
+    Finding { code: Code::ClusterOrder, ..finding }
+}
+
 pub(super) fn in_use(old: &Node, new: &Node) -> Finding {
     let finding = Finding::block(
         Some(&new.name),

@@ -42,6 +42,7 @@ mod requests;
 pub mod restore;
 mod roles;
 mod strays;
+mod superseded;
 pub mod transition;
 
 pub use check::{Checked, check, check_with};

@@ -44,6 +44,8 @@ pub struct NodeSeen {
     pub address: Option<IpAddr>,
     /// All internal and external addresses.
     pub addresses: Vec<IpAddr>,
+    /// The name under which its host is registered now, if that is another one. Only the preflight check sets it.
+    pub superseded_by: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

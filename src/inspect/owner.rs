@@ -68,7 +68,7 @@ pub enum NodeOf<'n> {
 impl Leaving<'_> {
     pub fn node<'n>(&self, nodes: &'n [NodeSeen]) -> NodeOf<'n> {
         let fits = |node: &&NodeSeen| (self.has_name(node) || self.has_address(node)) && !self.is_of_another(node);
-        let fitting: Vec<_> = nodes.iter().filter(fits).collect();
+        let fitting: Vec<_> = nodes.iter().filter(|node| node.superseded_by.is_none()).filter(fits).collect();
         let own: Vec<_> = fitting.iter().copied().filter(|node| self.is_own(node)).collect();
         match own[..] {
             [node] => NodeOf::Found(node),

@@ -20,7 +20,7 @@ use super::{
     parity::{self, Parity},
     pending_requests, prerequisites, side_by_side,
 };
-use super::{function, integrity, needs};
+use super::{function, integrity, needs, superseded};
 use crate::{
     cluster::{Cluster, HostName, Role},
     remote::{
@@ -89,6 +89,7 @@ pub async fn preflight(
         parity: Parity::default(),
         findings: Vec::new(),
     };
+    superseded::mark(cluster, &mut observed);
     Box::pin(balancers::add_to(&mut observed, cluster, remote)).await;
     observed.endpoints = Box::pin(endpoints.tested(cluster, remote, &observed, last.as_ref())).await;
     observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;

@@ -26,7 +26,7 @@ pub(super) struct MasterTraces {
     kubernetes: bool,
     /// Whether it is known to have both. Its processes do not tell, because expired certificates can stop them.
     pub is_started: bool,
-    etcd_data: bool,
+    pub etcd_data: bool,
     /// Whether it has an apiserver, or its certificate. `true` if that is unknown.
     has_control_plane: bool,
     /// Whether it is known to have neither data of etcd nor the manifest of an apiserver.

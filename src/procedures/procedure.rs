@@ -127,7 +127,7 @@ impl dyn Procedure + '_ {
         if finding.code.is_of_backup() {
             return Severity::Info;
         }
-        if finding.is_about_no_connection() || (finding.is_about_removing_all_masters() && !self.is_undo()) {
+        if finding.is_about_no_connection() {
             return Severity::Block;
         }
         let is_outage =

@@ -23,6 +23,7 @@ mod installers;
 mod kubeadm;
 mod kubernetes;
 mod large;
+mod leftovers;
 mod masters;
 mod matrix;
 mod new_host;

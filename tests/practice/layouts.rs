@@ -7,7 +7,6 @@ use banister::{
     engine::{Phase, event::Outcome},
     inspect::{Code, FlagSource, Severity},
     practice::units::{daemon_reload, systemctl},
-    procedures::{BackUp, Defrag, Goal, Renew},
     remote::{op::UnitVerb, script::processes::Program},
 };
 
@@ -189,19 +188,5 @@ fn the_only_master_cannot_be_replaced_in_one_run() {
         let blockers = observed.findings.iter().filter(|finding| finding.severity == Severity::Block);
         let codes: Vec<_> = blockers.map(|finding| finding.code).collect();
         assert_eq!(codes, [Code::ClusterOrder], "{:#?}", observed.findings);
-    });
-}
-
-#[test]
-fn removing_the_only_master_also_blocks_maintenance_with_advice() {
-    in_still_time(async {
-        let mut scenario = shapes::scenario("1+1 3.4.23");
-        scenario.cluster["masters"][0]["remove"] = true.into();
-        let checked = TestCluster::of(&scenario, SPEED).look().await;
-        let first = &checked.observed.findings[0];
-        assert!(first.fix.starts_with("Delete `remove: true` from the entry of master01."), "{first:#?}");
-        for goal in [Goal::from(BackUp::default()), Defrag::default().into(), Renew::default().into()] {
-            assert_eq!(goal.severity_in(first, &checked.cluster, &checked.observed), Severity::Block, "{goal:?}");
-        }
     });
 }

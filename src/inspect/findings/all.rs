@@ -33,9 +33,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     };
     // Certificates are checked by the hosts' clocks, not by the operator's, because the hosts use them.
     view.now = now.saturating_add(view.median_offset_ms().unwrap_or(0) / 1000);
-    if let Some(only) = members::last_to_leave(&view, observed) {
-        members::block_last_master(&view, only);
-    } else if let Err(why) = etcd {
+    if let Err(why) = etcd {
         let none_reached = view.current().next().is_none();
         let why = if none_reached { trs!("no existing master could be checked.") } else { why };
         view.on(None).block(

@@ -97,6 +97,7 @@ codes! {
     NodeUnclear = "node.unclear",
     NodeName = "node.name-differs",
     NodeNameTaken = "node.name-taken",
+    NodeSuperseded = "node.superseded",
     NodeBarePods = "node.pods-without-controller",
     NodeIsWorker = "node.already-worker",
 

@@ -51,9 +51,12 @@ fn check_next_boot(view: &View<'_>, node: &Node, facts: &Facts) {
             Code::HostFirewallAtBoot,
             stopped,
             trs!("After a reboot, its rules may block etcd and the API on this host."),
-            trs!(
-                "To keep it off, run `systemctl disable firewalld` on this host. To use it, allow the cluster's \
-                 ports with `firewall-offline-cmd`, and then start it."
+            tr!(
+                "To keep it off, run `systemctl disable firewalld` on this host. Before you start it, use \
+                 `firewall-offline-cmd` to allow SSH, the pod network, and TCP ports {client}, {peer}, {api} and 10250.",
+                client = view.cluster.ports.etcd_client,
+                peer = view.cluster.ports.etcd_peer,
+                api = view.cluster.api_port(node)
             ),
         );
     }

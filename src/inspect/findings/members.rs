@@ -73,28 +73,6 @@ pub(super) fn check(view: &View<'_>) {
     check_learner_support(view, etcd);
 }
 
-/// A master that the cluster file removes and that answers, while no master would stay. Then etcd was not asked: its client
-/// certificate comes from the masters that stay.
-pub(super) fn last_to_leave<'a>(view: &View<'a>, observed: &Observed) -> Option<&'a Node> {
-    let masters = &view.cluster.masters;
-    if !masters.keep.is_empty() || view.etcd.is_some() {
-        return None;
-    }
-    masters.remove.iter().find(|old| observed.host(&old.name).is_some_and(|seen| seen.has_master_files))
-}
-
-pub(super) fn block_last_master(view: &View<'_>, old: &Node) {
-    view.on(None).block(
-        Code::ClusterOrder,
-        trs!("the cluster file removes all existing masters"),
-        trs!("banister reaches etcd through a master that stays in the cluster, and copies files from it."),
-        tr!(
-            "Delete `remove: true` from the entry of {host}. To replace it, add the new masters first, and remove it in a second run.",
-            host = old.name.plain()
-        ),
-    );
-}
-
 /// Blocks changes that have no safe order within one run.
 pub(super) fn check_order(view: &View<'_>, observed: &Observed) {
     let cluster = view.cluster;

@@ -6,7 +6,7 @@ use super::{Code, View};
 use crate::{
     cluster::{Node, Role},
     inspect::{Finding, Leaving, NodeOf, NodeSeen, NodesSeen, Ready},
-    remote::script::processes::Program,
+    remote::script::{processes::Program, shell::q},
 };
 
 pub(super) fn check(view: &View<'_>) {
@@ -61,6 +61,10 @@ fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
             unlisted.push(node.name.as_str());
             continue;
         };
+        if let Some(current) = &node.superseded_by {
+            report_superseded(view, host, &node.name, current);
+            continue;
+        }
         let (Ready::No(why) | Ready::Unknown(why)) = &node.ready else { continue };
         if host.role != Role::New {
             let is_gone = host.role == Role::Removed
@@ -88,6 +92,18 @@ fn check_nodes(view: &View<'_>, seen: &NodesSeen) {
             trs!("Add them to `workers` in the cluster file, or delete the nodes if their hosts no longer exist."),
         );
     }
+}
+
+fn report_superseded(view: &View<'_>, host: &Node, old: &str, current: &str) {
+    view.on(host).warn(
+        Code::NodeSuperseded,
+        tr!("is registered as {current}, but its former Node {old} still exists", current, old),
+        trs!("The former Node stays NotReady, which can stall DaemonSet rollouts and upgrades."),
+        tr!(
+            "Copy any labels and taints that you need to the current Node, then run `kubectl delete node {old}`.",
+            old = q(old)
+        ),
+    );
 }
 
 /// Blocks the removal of a master whose node is not certain.

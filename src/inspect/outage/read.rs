@@ -188,8 +188,8 @@ impl Search<'_> {
     /// Whether the API no longer hears from the kubelet of this host.
     fn is_silent(&self) -> bool {
         let name = self.cluster.node_name(self.node);
-        let mut nodes = self.observed.nodes.iter().flat_map(|seen| &seen.nodes);
-        nodes.any(|node| {
+        let nodes = self.observed.nodes.iter().flat_map(|seen| &seen.nodes);
+        nodes.filter(|node| node.superseded_by.is_none()).any(|node| {
             (node.name == name || node.has_address(self.node.address)) && matches!(node.ready, Ready::Unknown(_))
         })
     }

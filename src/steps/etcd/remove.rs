@@ -4,7 +4,7 @@ use crate::{
     actions::{etcd::RemoveMember, kube::DeleteNode},
     engine::plan::QuorumChange,
     inspect::{
-        Leaving, NodeOf, NodeSeen,
+        Leaving, NodeOf, NodeSeen, Ready,
         findings::unclear_nodes,
         nodes::list_nodes,
         ports::{PortState, unknown_power},
@@ -52,6 +52,8 @@ pub struct Remains {
     pub at: ApiAt,
     /// A finding if it is unclear which node is its own.
     pub node: Result<Option<NodeSeen>, Finding>,
+    /// The Nodes that it has left behind under former names.
+    superseded: Vec<NodeSeen>,
     /// kubeadm's list of masters without it, if it is still there.
     status: Option<NewStatus>,
 }
@@ -127,6 +129,15 @@ fn not_dead(node: &Node) -> Finding {
     )
 }
 
+/// Whether the preflight check found this to be a former Node of the master, and no kubelet has reported for it since.
+fn is_superseded(cx: &Ctx, host: &Node, node: &NodeSeen) -> bool {
+    let mut checked = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes);
+    !cx.cluster.is_etcd_host(host)
+        && node.address == Some(host.address)
+        && matches!(node.ready, Ready::Unknown(_))
+        && checked.any(|then| then.name == node.name && then.superseded_by.is_some())
+}
+
 impl Remains {
     pub async fn read(cx: &Ctx, host: &Node) -> Result<Self> {
         let cluster = &cx.cluster;
@@ -140,7 +151,9 @@ impl Remains {
                 .takes_name(host)
                 .is_some_and(|new| cx.is_voter(&members, new) || cluster.unfinished.contains(&new.name)),
         };
-        let node = match leaving.node(&list_nodes(&api).await?) {
+        let (superseded, nodes): (Vec<_>, Vec<_>) =
+            list_nodes(&api).await?.into_iter().partition(|node| is_superseded(cx, host, node));
+        let node = match leaving.node(&nodes) {
             _ if cluster.is_etcd_host(host) => Ok(None),
             NodeOf::Absent => Ok(None),
             NodeOf::Found(node) => Ok(Some(node.clone())),
@@ -150,16 +163,18 @@ impl Remains {
             Installed::Kubeadm => NewStatus::removing(cx, &api, host).await?,
             Installed::Copies => None,
         };
-        Ok(Self { member: cx.member(&members, host).cloned(), members, at, node, status })
+        Ok(Self { member: cx.member(&members, host).cloned(), members, at, node, superseded, status })
     }
 
     pub fn probe(&self) -> Probe {
         match (&self.member, &self.node) {
             (_, Err(unclear)) => Probe::Blocked(vec![unclear.clone()]),
             (Some(_), _) => Probe::Todo(trs!("still an etcd member").into()),
-            (None, Ok(Some(_))) => Probe::Todo(trs!("no longer an etcd member, but its node still exists").into()),
-            (None, Ok(None)) if self.status.is_some() => Probe::Todo(trs!("kubeadm-config still lists it").into()),
-            (None, Ok(None)) => Probe::Done(trs!("neither an etcd member nor a node").into()),
+            (None, Ok(node)) if node.is_some() || !self.superseded.is_empty() => {
+                Probe::Todo(trs!("no longer an etcd member, but its node still exists").into())
+            }
+            (None, Ok(_)) if self.status.is_some() => Probe::Todo(trs!("kubeadm-config still lists it").into()),
+            (None, Ok(_)) => Probe::Done(trs!("neither an etcd member nor a node").into()),
         }
     }
 
@@ -189,8 +204,8 @@ impl Remains {
         if let Some(status) = &self.status {
             status.write_without_undo(&self.at, plan);
         }
-        if let Ok(Some(node)) = self.node {
-            plan.add(DeleteNode { at: self.at, node: node.name });
+        for node in self.superseded.into_iter().chain(self.node.ok().flatten()) {
+            plan.add(DeleteNode { at: self.at.clone(), node: node.name });
         }
     }
 

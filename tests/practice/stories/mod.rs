@@ -267,10 +267,7 @@ fn an_expired_certificate_is_not_rolled_out_to_the_apiservers() {
 /// In these stories, certificates are due during a restore, or etcd is full while members are down.
 #[test]
 fn advice_begins_with_what_would_block_its_command() {
-    for seed in [32, 133, 241] {
-        let played = play(&generate::story(seed));
-        assert!(played.wrong.is_none(), "{played}");
-    }
+    assert_harmless(&[32, 133, 241]);
 }
 
 #[test]
@@ -293,6 +290,38 @@ fn a_renewal_during_a_stopped_join_can_be_undone_after_the_join() {
 fn a_restore_does_not_wait_for_kubelets_that_know_only_lost_masters() {
     let played = play(&generate::story(607));
     assert!(played.wrong.is_none() && played.has_restored(), "{played}");
+}
+
+fn assert_harmless(seeds: &[u64]) {
+    for seed in seeds {
+        let played = play(&generate::story(*seed));
+        assert!(played.wrong.is_none(), "{played}");
+    }
+}
+
+#[test]
+fn maintenance_works_with_a_cluster_file_that_removes_all_masters() {
+    assert_harmless(&[8258, 8399, 8709]);
+}
+
+#[test]
+fn a_master_with_a_node_under_its_former_name_can_be_renewed_and_removed() {
+    assert_harmless(&[8098, 8435]);
+}
+
+#[test]
+fn a_worker_that_was_left_out_of_a_scale_out_catches_up() {
+    assert_harmless(&[8370]);
+}
+
+#[test]
+fn an_extension_replaces_all_generations_of_a_certificate_after_a_killed_renewal() {
+    assert_harmless(&[8430]);
+}
+
+#[test]
+fn an_undo_keeps_the_files_of_a_manually_joined_master_whose_apiserver_is_down() {
+    assert_harmless(&[8591]);
 }
 
 #[test]

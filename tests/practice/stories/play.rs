@@ -113,8 +113,6 @@ struct Site {
     can_undo: Option<JumpHost>,
     /// Whether someone has run `kubeadm certs renew`.
     was_renewed_by_hand: bool,
-    /// The members whose removal has begun, but has not finished.
-    half_removed: BTreeSet<HostName>,
     /// Whether etcd has neither lost its data nor been restored, so that retention has no reason to keep more backups.
     has_one_history: bool,
 }
@@ -139,7 +137,6 @@ impl Stage {
                 known_to: BTreeSet::new(),
                 can_undo: None,
                 was_renewed_by_hand: false,
-                half_removed: BTreeSet::new(),
                 has_one_history: true,
             };
             site.rest().await;
@@ -162,7 +159,6 @@ impl Stage {
         let site = self.sites.get_mut(&which).unwrap();
         let members = site.practice.with(|world| judge::members(world));
         site.founders.retain(|host| members.contains(host));
-        site.half_removed.retain(|host| members.contains(host));
         if let Verb::Apply(edits) = &command.verb {
             let members: Vec<_> = site.shape.hosts().filter(|master| members.contains(&master.name())).collect();
             for edit in edits {
@@ -227,7 +223,6 @@ impl Site {
                 world,
                 health: &health,
                 file: &self.file,
-                half_removed: &self.half_removed,
                 has_backup: !backups.is_empty(),
                 follows_own_change: self.can_undo == Some(command.from),
             };
@@ -245,10 +240,6 @@ impl Site {
         let told = Told { ended, has_changed: attendant.has_changed(), must_succeed, has_restored };
         self.has_one_history &= !has_restored;
         self.can_undo = (must_succeed && self.has_undo(command, &told, &attendant)).then_some(command.from);
-        if matches!(command.verb, Verb::Apply(_)) && told.has_changed {
-            let leaving = self.file.masters.iter().filter(|(_, listed)| **listed == Listed::Removed);
-            self.half_removed.extend(leaving.map(|(master, _)| master.name()));
-        }
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
         let worse = health.worse(&now, &self.left(&command.verb, &attendant));
@@ -339,7 +330,9 @@ impl Site {
             Verb::Undo => !self.founders.contains(&master.name()),
         };
         // The other jump host can have added the member. Then this undo only stops the control plane that its run has started.
-        let stops_pods = *verb == Verb::Undo && attendant.has_approved_step("kube.start");
+        let stops_pods = *verb == Verb::Undo
+            && (attendant.has_approved_step("kube.start")
+                || (self.shape.layout != Layout::Kubeadm && attendant.has_approved_step("kubeadm.kubelet")));
         self.shape
             .hosts()
             .filter(may_leave)

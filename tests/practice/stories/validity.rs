@@ -23,8 +23,6 @@ pub struct Situation<'s> {
     pub world: &'s World,
     pub health: &'s Health,
     pub file: &'s File,
-    /// The members whose removal has begun, but has not finished.
-    pub half_removed: &'s BTreeSet<HostName>,
     /// Whether the jump host has a restorable backup.
     pub has_backup: bool,
     /// Whether the previous event was a change by this jump host that has an undo.
@@ -71,20 +69,11 @@ impl Situation<'_> {
         let can_add = !self.file.lacks_node_names() && !self.world.hosts.values().any(has_stale_copy);
         can_restart
             && !self.file.removes_endpoint()
-            && !staying.intersection(self.half_removed).any(|master| self.is_missing_from_a_proxy(master))
             && self.ca_keys(members.iter()) == self.ca_keys(staying.intersection(members))
             && (can_add || staying.is_subset(members))
             && self.lists_all(members)
             && !staying.is_disjoint(members)
             && staying.difference(members).all(is_empty)
-    }
-
-    /// banister cannot know why a node's proxy lacks a master that stays, so it asks to finish or undo the removal.
-    fn is_missing_from_a_proxy(&self, master: &HostName) -> bool {
-        let server = format!("{}:", self.world.hosts[master].address);
-        let files = ["/opt/nginx/nginx.conf", "/etc/nginx/nginx.conf", "/etc/kube-lb/conf/kube-lb.conf"];
-        let mut proxies = self.world.hosts.values().flat_map(|host| files.map(|path| host.files.text(path))).flatten();
-        proxies.any(|text| !text.contains(&server))
     }
 
     /// The checksums of the CA keys that these hosts have.
