@@ -16,9 +16,11 @@ fn a_master_that_has_rejoined_under_another_name_is_renewed_and_removed() {
     lab.on("master02", "kubeadm reset --force && rm -rf /var/lib/etcd/*");
     succeeds(&lab, &format!("{KUBECTL} get node {LONG_NAME} | grep NotReady"));
     apply_alone(&operator, &[]);
-    wait_for("the former Node to be the only finding", Duration::from_mins(2), || {
+    // The manifest of master03 still lists the member under its former name.
+    let expected = ["warning node.superseded master02", "warning etcd.initial-cluster-differs master03"];
+    wait_for("only the findings about the former name", Duration::from_mins(2), || {
         let (_, findings) = operator.check("prod", &[]);
-        if findings == ["warning node.superseded master02"] { Ok(()) } else { Err(findings.join(", ")) }
+        if findings == expected { Ok(()) } else { Err(findings.join(", ")) }
     });
 
     operator.desk.run(&[&["renew", "--all"][..], &APPROVED].concat(), "prod".as_ref()).with_code(0);

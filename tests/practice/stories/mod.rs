@@ -314,6 +314,16 @@ fn a_worker_that_was_left_out_of_a_scale_out_catches_up() {
     assert_harmless(&[8370]);
 }
 
+/// The removal has already taken a master out of the proxies, and the cluster file now keeps that master.
+#[test]
+fn a_master_can_be_added_after_an_abandoned_removal() {
+    for (seed, addition) in [(930, 2), (6049, 7)] {
+        let played = play(&generate::story(seed));
+        let told = &played.commands[&addition];
+        assert!(played.wrong.is_none() && told.ended.ending == Ending::Done && told.has_changed, "{played}");
+    }
+}
+
 #[test]
 fn an_extension_replaces_all_generations_of_a_certificate_after_a_killed_renewal() {
     assert_harmless(&[8430]);

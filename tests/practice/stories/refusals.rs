@@ -4,7 +4,7 @@ use banister::engine::{confirm::Choice, questions::Style};
 
 use super::{
     command::Ending,
-    events::{Change, Command, Edit, End, Event, JumpHost, Master, Transition, Verb, Which},
+    events::{Change, Command, End, Event, JumpHost, Master, Transition, Verb, Which},
     generate,
     play::play,
 };
@@ -29,31 +29,7 @@ fn assert_advice_works(seed: u64, refused: usize, reason: &str, advice: &[Event]
 }
 
 #[test]
-fn a_master_can_be_added_after_an_abandoned_removal_is_finished() {
-    let advice = [
-        run(Verb::Apply(vec![Edit::AsItIs, Edit::Remove(Master(1))])),
-        run(Verb::Apply(vec![Edit::AsItIs, Edit::Add(Master(5))])),
-    ];
-    assert_advice_works(930, 2, "node01: /opt/nginx/nginx.conf", &advice);
-}
-
-#[test]
-fn a_master_can_be_added_after_an_abandoned_removal_is_undone() {
-    let advice = [run(Verb::Undo), run(Verb::Apply(Vec::new()))];
-    assert_advice_works(930, 2, "node01: /opt/nginx/nginx.conf", &advice);
-}
-
-#[test]
 fn a_repair_works_without_a_half_added_master_whose_certificates_have_expired() {
     let advice = [Event::Change(Which::First, Change::Dies(Master(4))), run(Verb::Transition(Transition::Repair))];
     assert_advice_works(911, 13, "master04: the certificate", &advice);
-}
-
-#[test]
-fn a_kubeasz_master_can_be_added_after_an_abandoned_removal_is_finished() {
-    let advice = [
-        run(Verb::Apply(vec![Edit::AsItIs, Edit::Remove(Master(2))])),
-        run(Verb::Apply(vec![Edit::AsItIs, Edit::Add(Master(5))])),
-    ];
-    assert_advice_works(6049, 7, "master01: /etc/kube-lb/conf/kube-lb.conf", &advice);
 }
