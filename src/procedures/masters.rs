@@ -19,7 +19,7 @@ use crate::{
     inspect::{Checked, Code, Finding, Observed, Remedy, Severity, outage::State},
     steps::{
         Ctx, backup,
-        clients::{kubeconfigs::Kubeconfigs, lists::MasterList},
+        clients::{kubeconfigs::Kubeconfigs, lists::MasterList, offline::Offline},
         etcd::pod::UpdatePod,
         kubeadm::endpoint::{SetEndpoint, proxy::RestartProxy, same_address},
         verify,
@@ -90,8 +90,16 @@ fn set_endpoint(cx: &Ctx, steps: &mut Steps) {
     }
     let can_be_moved = cluster.installed() == Installed::Kubeadm && !cluster.masters.remove.is_empty();
     if (cluster.endpoint.is_some() || can_be_moved) && same_address::returning(cx).is_none() {
-        steps.on_cluster(RestartProxy::default());
+        steps.on_cluster(RestartProxy { offline: failed_masters(cx), may_change_since: None });
     }
+}
+
+/// The masters to remove that no longer work. Their Nodes stay Ready until the node controller notices, but their pods
+/// may never be replaced. An address that a new master takes is left out, because its Node can already be the new one.
+fn failed_masters(cx: &Ctx) -> Offline {
+    let failed = cx.cluster.masters.remove.iter().filter(|old| cx.living().all(|living| living != *old));
+    let addresses = failed.filter(|old| cx.cluster.takes_address(old).is_none()).map(|old| old.address).collect();
+    Offline { addresses, have_nodes: false }
 }
 
 /// Updates the lists that can wait until the end, unless new masters have needed that earlier.

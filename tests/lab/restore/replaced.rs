@@ -17,6 +17,10 @@ timeout 60 tail --pid $pid -f /dev/null
 cp -a /var/lib/etcd /var/lib/etcd-new
 sed -i 's|path: /var/lib/etcd$|path: /var/lib/etcd-new|' /etc/kubernetes/manifests/etcd.yaml
 systemctl start kubelet";
+/// Keeps the Node of a dead master Ready, as it is for most of a minute after any failure.
+const NOTICE_FAILURES_LATE: &str = r"set -e; manifest=/etc/kubernetes/manifests/kube-controller-manager.yaml
+sed 's/^\( *- \)kube-controller-manager$/&\n\1--node-monitor-grace-period=1h/' $manifest >/root/manifest
+mv /root/manifest $manifest";
 const STALE_DATA: &str = "find /var/lib/etcd -printf '%p %s %T@\\n' | sort";
 const STALE_KEY: &str = "layout: { etcd: { data: /var/lib/etcd } }\n";
 
@@ -24,6 +28,18 @@ const STALE_KEY: &str = "layout: { etcd: { data: /var/lib/etcd } }\n";
 fn back_up(operator: &Operator) -> String {
     operator.desk.run(&["backup", "--quiet"], "prod".as_ref()).with_code(0);
     format!("--snapshot={}", backups::list(&operator.desk.path().join("data/banister/prod"))[0].path.display())
+}
+
+fn keep_dead_nodes_ready(lab: &Lab) {
+    for master in &lab.masters {
+        lab.on(&master.name, NOTICE_FAILURES_LATE);
+    }
+    for master in &lab.masters {
+        wait_for("the restart of kube-controller-manager", Duration::from_mins(2), || {
+            let out = lab.try_on(&master.name, "grep -q period=1h /proc/$(pidof -s kube-controller-manager)/cmdline");
+            if out.status.success() { Ok(()) } else { Err(format!("{} has the old flags", master.name)) }
+        });
+    }
 }
 
 fn a_stale_directory_is_refused(lab: &Lab, operator: &Operator, master: &Host, restore: &[&str]) {
@@ -48,13 +64,14 @@ fn backup_replace_and_restore_on_kubeadm() {
     let operator = masters::operator(&lab);
     let [dead, second, _] = &lab.masters[..] else { panic!("not three masters") };
     let current = ["master02", "master03", "master04"];
+    keep_dead_nodes_ready(&lab);
 
     say("=== backup");
     kubectl(&lab, second, "k create secret generic kept --from-literal word=sesame");
     let backup = back_up(&operator);
     let restore = [&RESTORE[..], &[&backup, "--overwrite-etcd"]].concat();
 
-    say("=== the master that is the endpoint is replaced");
+    say("=== the master that is the endpoint is replaced while its Node is still Ready");
     lab.lab(["kill", &dead.name]);
     let endpoint = format!("endpoint: {}:6443\n", second.address);
     operator.edit("prod", |text| text + &endpoint);

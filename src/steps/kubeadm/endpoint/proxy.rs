@@ -16,7 +16,6 @@ use crate::{
 
 pub const ABOUT: About = About::new("kubeadm.kube-proxy", Risk::Disruptive, EtcdNeed::CanLoseOne);
 
-#[derive(Default)]
 pub struct RestartProxy {
     pub offline: Offline,
     /// The start of a procedure that can change the endpoint, even if the cluster file names none.
