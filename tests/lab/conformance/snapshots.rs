@@ -107,7 +107,8 @@ async fn tls_tested(twin: &mut Twin) {
     })
     .await;
     twin.rests("nothing is left of it", HOST, Look::Stat { paths: vec![at("tls-test")] }, &[], |t| {
-        t.contains("absent")
+        // If the directory vanishes while it is being read, `stat` also prints an error. The next answer has none.
+        t.contains("absent") && !t.contains("cannot stat")
     })
     .await;
     let nobody = tls_test(&twin.lab, |_, user| *user = "nobody-here".into());
