@@ -83,7 +83,8 @@ fn make_room(dir: &str) -> String {
         r#"set -e
 install -d /run/full
 mount --bind {dir} /run/full
-umount {dir}
+# The mount is busy for as long as any process on the host has one of its files open.
+timeout 30 sh -c 'until umount {dir}; do sleep 0.2; done'
 cd {dir}
 older=$(find . -xdev ! -cnewer /run/full/.filler)
 printf '%s\n' "$older" | while read -r path; do
