@@ -23,6 +23,7 @@ pub mod restore;
 #[cfg(test)]
 pub(super) mod samples;
 pub mod shell;
+mod snapshot;
 pub mod stat;
 pub mod stored_hosts;
 #[cfg(test)]

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 
 use super::{
     accounts, balancer, container, databases, etcd_version, facts, files, firewall, holders, kubeadm, lock, node_setup,
-    package, pod_log, processes, proxy, script, stat, stored_hosts, tree, unit,
+    package, pod_log, processes, proxy, script, snapshot, stat, stored_hosts, tree, unit,
 };
 use crate::remote::{
     clean,
     etcd::wal,
-    op::{Do, EtcdctlAccess, Look, Op, Put},
+    op::{Do, Look, Op, Put},
 };
 
 /// Exit status of a read operation if the file or object does not exist. The files in `assets/scripts` use the number.
@@ -165,7 +165,7 @@ impl Do {
             Self::RemoveRules { rules } => firewall::set_rules(rules, false),
             Self::InstallPackages { manager, packages } => package::install(*manager, packages),
             Self::RemovePackages { manager, packages } => package::remove(*manager, packages),
-            Self::SnapshotSave { access, path } => snapshot_save(access, path),
+            Self::SnapshotSave { access, path } => snapshot::save(access, path, snapshot::STALL_LIMIT),
             Self::SnapshotTrial { bin, path, scratch } => super::restore::snapshot_trial(bin, path, scratch),
             Self::TlsTestEtcd { scratch, .. } if !deep_enough(scratch) => refuse(scratch),
             Self::TlsTestEtcd { bin, user, scratch, peer_url, client_url, ca, peer, server } => script!("tls-test.sh")
@@ -269,17 +269,6 @@ fn move_to_backup(path: &Path, backup: &Path) -> String {
         .path("path", path)
         .path("backup", backup)
         .optional("backup_dir", backup.parent().map(Path::display))
-        .render()
-}
-
-fn snapshot_save(access: &EtcdctlAccess, path: &Path) -> String {
-    script!("lib/sync.sh", "snapshot-save.sh")
-        .path("snapshot", path)
-        .path("bin", &access.bin)
-        .word("endpoint", &access.endpoint)
-        .path("ca", &access.ca)
-        .path("cert", &access.cert)
-        .path("key", &access.key)
         .render()
 }
 
