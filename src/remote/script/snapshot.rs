@@ -54,7 +54,7 @@ mod tests {
 
     #[test]
     fn a_slow_member_or_disk_may_take_longer_than_the_limit() {
-        let slow_member = r#"for _ in $(seq 50); do truncate -s +4096 "$file.part"; sleep 0.1; done"#;
+        let slow_member = r#"for _ in $(seq 12); do truncate -s +4096 "$file.part"; sleep 0.5; done"#;
         let slow_disk = r#"truncate -s 4128 "$file.part"; sleep 5"#;
         for transfer in [slow_member, slow_disk] {
             let place = Place::new();
