@@ -94,7 +94,7 @@ impl Output {
             return Ok(self);
         }
         let what = op.summary();
-        let stderr = clean::tail(&self.stderr, 12);
+        let stderr = clean::error_tail(&self.stderr, 12);
         Err(RemoteError::Failed { host: host.clone(), what, status: self.status, stderr })
     }
 }

@@ -34,6 +34,20 @@ pub fn tail(cleaned: &str, lines: usize) -> String {
     all[all.len().saturating_sub(lines)..].join(" | ")
 }
 
+/// Like [`tail`], but without the progress that etcd's tools log, which would push their error off a small screen.
+pub fn error_tail(cleaned: &str, lines: usize) -> String {
+    let relevant: Vec<_> = cleaned.lines().filter(|line| !is_etcd_progress(line)).collect();
+    let errors = tail(&relevant.join("\n"), lines);
+    if errors.is_empty() { tail(cleaned, lines) } else { errors }
+}
+
+/// etcd's tools log either JSON, or a timestamp followed by the level.
+fn is_etcd_progress(line: &str) -> bool {
+    let mut words = line.split_whitespace();
+    let has_timestamp = words.next().is_some_and(|word| word.parse::<jiff::Timestamp>().is_ok());
+    line.starts_with(r#"{"level":"info","#) || (has_timestamp && words.next() == Some("info"))
+}
+
 type Chars<'a> = std::iter::Peekable<std::str::Chars<'a>>;
 
 fn skip_escape(chars: &mut Chars<'_>) {
@@ -94,6 +108,18 @@ mod tests {
     #[test]
     fn an_unfinished_sequence_swallows_no_more_than_its_line() {
         assert_eq!(text("x\u{1b}[\ny\u{1b}]0;\nz"), "x\ny\nz");
+    }
+
+    #[test]
+    fn the_progress_of_etcds_tools_is_shown_only_if_they_print_nothing_else() {
+        let json = r#"{"level":"info","ts":1798913837.8,"msg":"created temporary db file"}"#;
+        let console = "2027-01-02T18:17:17Z    info    snapshot/v3_snapshot.go:265    restoring snapshot";
+        let warning = r#"{"level":"warn","msg":"retrying"}"#;
+        for progress in [json, console] {
+            let stderr = format!("{progress}\n{warning}\nError: info is missing\n");
+            assert_eq!(error_tail(&stderr, 12), format!("{warning} | Error: info is missing"));
+            assert_eq!(error_tail(progress, 12), progress);
+        }
     }
 
     #[test]
