@@ -9,7 +9,7 @@ use super::{
 };
 
 #[test]
-#[ignore = "7 minutes; tests/lab/run --all-faults"]
+#[ignore = "9 minutes; tests/lab/run --all-faults"]
 fn a_master_that_has_rejoined_under_another_name_is_renewed_and_removed() {
     let lab = Lab::production(1);
     let operator = operator(&lab);
@@ -22,6 +22,12 @@ fn a_master_that_has_rejoined_under_another_name_is_renewed_and_removed() {
         let (_, findings) = operator.check("prod", &[]);
         if findings == expected { Ok(()) } else { Err(findings.join(", ")) }
     });
+    operator.desk.run(&["check"], "prod".as_ref()).with_code(0).saying("restart_etcd");
+    operator.edit("prod", |text| text + "restart_etcd: true\n");
+    apply_alone(&operator, &[]).saying("leave.etcd-pod@master03: done");
+    operator.edit("prod", |text| text.replace("restart_etcd: true\n", ""));
+    let (_, findings) = operator.check("prod", &[]);
+    assert!(findings.iter().all(|finding| !finding.contains("initial-cluster")), "{findings:?}");
 
     operator.desk.run(&[&["renew", "--all"][..], &APPROVED].concat(), "prod".as_ref()).with_code(0);
     remove(&operator, &lab.masters[1]);

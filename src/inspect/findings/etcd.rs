@@ -130,6 +130,15 @@ fn check_initial_cluster(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, list: 
     let Some(seen) = view.etcd else { return };
     let file = etcd.layout.flags_file().display();
     let members = seen.initial_cluster();
+    // Editing a manifest restarts its pod, so banister does that only on request.
+    let fix = if etcd.layout.is_pod() {
+        trs!(
+            "Not urgent: apply the cluster file with `restart_etcd: true`. Each etcd member and its \
+              apiserver will be down for about a minute, one master at a time."
+        )
+    } else {
+        trs!("No action needed: banister corrects the list when it adds masters.")
+    };
     for (name, url) in list.split(',').filter_map(|entry| entry.split_once('=')) {
         if members.iter().any(|(n, u)| n == name && u == url) {
             continue;
@@ -142,8 +151,7 @@ fn check_initial_cluster(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, list: 
                     Code::EtcdInitialCluster,
                     tr!("{file} lists {name}, which is not a member", file, name),
                     trs!("etcd ignores `--initial-cluster` while it has data. With an empty data directory, a member with this list cannot start."),
-                    trs!("Not urgent: apply the cluster file with `restart_etcd: true`. Each etcd member and its \
-                         apiserver will be down for about a minute, one master at a time."),
+                    fix,
                 );
             }
             continue;
@@ -157,7 +165,7 @@ fn check_initial_cluster(view: &View<'_>, node: &Node, etcd: &EtcdOnHost, list: 
                 theirs
             ),
             trs!("etcd ignores `--initial-cluster` while it has data. With an empty data directory, a member with this list cannot start."),
-            trs!("No action needed: banister corrects the list when it adds masters."),
+            fix,
         );
     }
 }
