@@ -8,7 +8,7 @@ use super::{
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
-    cluster::{BackupName, Cluster, HostName},
+    cluster::{BackupName, Cluster, HostName, Node},
     engine::{
         CompleteAfter, Mark, PhasedStep,
         undo::{self, Begun},
@@ -97,6 +97,14 @@ impl Procedure for Undo {
         }
         let actions = earlier.iter().map(|step| step.undo.len()).sum();
         Some(super::masters::mark(cx, CompleteAfter::UndoActions(actions)))
+    }
+
+    /// A removal asks the operator to take the master out of the load balancer, which banister cannot reverse.
+    fn afterwards(&self, cluster: &Cluster, changed: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        let reminder = |node: &Node| {
+            tr!("If you took {host} out of a load balancer or DNS name for its removal, add it back.", host = node.name)
+        };
+        cluster.masters.remove.iter().filter(|node| changed(node)).map(reminder).collect()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use banister::{
     cluster::file::{self, Edit},
-    procedures::{Goal, Masters, NamedChange},
+    procedures::{Goal, Masters, NamedChange, Undo},
 };
 
 use super::shell::{Home, assert_has, exits, offline};
@@ -94,4 +94,12 @@ async fn a_resumed_replacement_still_says_to_wipe_the_old_master() {
     let resumed = goal.afterwards(&checked.cluster, &|node| node.name.as_str() == "master04");
     assert!(resumed.concat().starts_with("Wipe master03"), "{resumed:?}");
     assert!(goal.afterwards(&checked.cluster, &|_| false).is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_undo_of_a_removal_says_to_add_the_master_back_to_the_load_balancer() {
+    let checked = TestCluster::new("dead-master").look().await;
+    let after_undo_on = |host: &str| Goal::from(Undo).afterwards(&checked.cluster, &|node| node.name.as_str() == host);
+    assert_has(&after_undo_on("master03").concat(), &["master03 out of a load balancer", "add it back"]);
+    assert_eq!(after_undo_on("master04"), [""; 0]);
 }

@@ -278,3 +278,6 @@
 "etcd: set the peer URL of {name} to {urls}": "etcd：将 {name} 的 peer URL 设为 {urls}"
 "# if the unit is stopped:\n{script}": "# 如果 unit 已停止：\n{script}"
 "restart {name} on {hosts}": "重启 {hosts} 上的 {name}"
+"etcd is restored, but not every kubelet reaches the API.": "etcd 已恢复，但仍有 kubelet 无法访问 API。"
+"Check that the load balancer or DNS name points to a remaining master.": "请检查负载均衡器或域名是否指向保留的 master。"
+"To finish without a worker, stop its kubelet and repeat the command.": "如果不想等待某台 worker，请停止它的 kubelet，然后重新运行命令。"

@@ -1050,3 +1050,6 @@
 "is registered as {current}, but its former Node {old} still exists": "已注册为 {current}，但其原来的 Node {old} 仍然存在"
 "The former Node stays NotReady, which can stall DaemonSet rollouts and upgrades.": "原来的 Node 会一直处于 NotReady，可能导致 DaemonSet 滚动更新和集群升级停滞。"
 "Copy any labels and taints that you need to the current Node, then run `kubectl delete node {old}`.": "将需要的标签和污点复制到当前的 Node，然后执行 `kubectl delete node {old}`。"
+"kubelet's client certificate has expired on {n} workers, including {host}": "{n} 台 worker（包括 {host}）的 kubelet 客户端证书已过期"
+"The API will come back, but these nodes stay NotReady, and their pods may be evicted.": "API 会恢复，但这些节点仍为 NotReady，其上的 Pod 可能被驱逐。"
+"Run `banister renew` right after the restore.": "恢复完成后，请立即运行 `banister renew`。"

@@ -866,3 +866,5 @@
 "Power off {hosts}, enter the former address of each in the cluster file, and run the repair again. Afterward, replace each like a dead master.": "请将 {hosts} 关机，在集群文件中填写各自原来的地址，然后再次执行修复。之后像替换故障 master 一样逐台替换。"
 "Give the hosts their old addresses back, and run `banister repair` with those to restore etcd. Then move them again.": "请把各主机改回原来的地址，并用这些地址执行 `banister repair` 以恢复 etcd。然后再次变更地址。"
 "no snapshot was taken, because etcd is full; take a backup after `banister defrag`": "etcd 空间已满，因此没有创建快照；请在执行 `banister defrag` 之后备份"
+"workers with expired certificates stay NotReady: run `banister renew` now": "证书已过期的 worker 仍为 NotReady：请立即运行 `banister renew`"
+"If you took {host} out of a load balancer or DNS name for its removal, add it back.": "如果为了移除 {host} 而把它从负载均衡器或域名中摘除，请把它加回去。"

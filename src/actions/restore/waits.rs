@@ -125,6 +125,12 @@ impl Condition for KubeletsReport {
         };
         leases.check(observer, &mut Some(self.since)).await
     }
+
+    async fn explain(&self, observer: &Observer) {
+        observer.say(trs!("etcd is restored, but not every kubelet reaches the API."));
+        observer.say(trs!("Check that the load balancer or DNS name points to a remaining master."));
+        observer.say(trs!("To finish without a worker, stop its kubelet and repeat the command."));
+    }
 }
 
 /// Gives the kubelets time to report. One that stays silent must not keep the cluster without controllers.

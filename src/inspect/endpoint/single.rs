@@ -48,14 +48,6 @@ impl<'a> SingleEndpoint<'a> {
         Self::find(cluster, observed, |address, _| address == master.address)
     }
 
-    /// The masters that are not part of the cluster any more, if some kubelet reaches the API only through them.
-    pub fn removed_masters(cluster: &'a Cluster, observed: &Observed) -> Vec<&'a Node> {
-        let removed = |address: &IpAddr| cluster.masters.remove.iter().find(|node| node.address == *address);
-        let lost = Self::find(cluster, observed, |address, _| removed(&address).is_some());
-        let api = lost.and_then(|lost| observed.host(lost.nodes.first()?)?.api.as_ref());
-        api.into_iter().flat_map(|api| &api.addresses).filter_map(removed).collect()
-    }
-
     /// The endpoint that has no other addresses than those that `ends` chooses.
     fn find(cluster: &'a Cluster, observed: &Observed, ends: impl Fn(IpAddr, u16) -> bool) -> Option<Self> {
         let is_it = |api: &ApiOfNode, own: IpAddr| {

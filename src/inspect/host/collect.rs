@@ -131,6 +131,7 @@ impl Inspection<'_> {
         let of_kubelet = of_kubelet.unwrap_or_else(|| self.layout().kube.dir.join("kubelet.conf"));
         if let Some(OfKubelet { file, is_lost }) = certificates::of_kubelet(self.remote, name, &of_kubelet).await? {
             seen.lost_kubelet_cert = is_lost.then(|| file.path.clone());
+            seen.kubelet_cert_expiry = file.cert.as_ref().ok().map(|cert| cert.not_after);
             if !seen.uses(&file.path) {
                 seen.certificates.push(file);
             }

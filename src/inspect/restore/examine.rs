@@ -7,8 +7,8 @@ use std::{
 };
 
 use super::{
-    LastRestore, Record, Recovery, Source, Survivor, choose_backup, limits,
-    masters::{add_unlisted, endpoint_on, find_emptied, find_lost, find_survivors, through_first, with_lost},
+    LastRestore, Record, Recovery, Source, Survivor, choose_backup, kubelets, limits,
+    masters::{add_unlisted, find_emptied, find_lost, find_survivors, through_first, with_lost},
     sources::Search,
     texts,
 };
@@ -86,8 +86,9 @@ pub async fn examine(
         };
         recovery.served = masters.served;
         recovery.lost.extend(masters.lost);
-        recovery.endpoint_on = endpoint_on(&with_lost(checked, &recovery), &checked.observed);
+        recovery.endpoint_on = kubelets::endpoint_on(&with_lost(checked, &recovery), &checked.observed, remote).await;
         findings.extend(limits::check(checked, remote, &recovery).await.map_err(|e| texts::unread(&e))?);
+        findings.extend(kubelets::check(checked, &recovery));
         recovery.adjustments = search.check_usable(&recovery, &mut findings).await?;
         Ok::<_, Finding>(recovery)
     };
@@ -186,10 +187,10 @@ impl Search<'_> {
             findings.push(texts::lost_objects(newer, &self.loss(newer, chosen.source.revision()).await));
         }
 
-        let endpoint_on = endpoint_on(&self.checked.cluster, &self.checked.observed);
+        let endpoint = kubelets::endpoint_master(&self.checked.cluster, &self.checked.observed);
         let mut survivors = self.survivors.to_vec();
         survivors.sort_by_key(|one| {
-            (chosen.source.place.host() != Some(one.host()), !one.has_apiserver(), !endpoint_on.contains(one.host()))
+            (chosen.source.place.host() != Some(one.host()), !one.has_apiserver(), endpoint != Some(one.host()))
         });
         let latest = sources.iter().find(|source| !source.members().is_empty());
         let lost = find_lost(file, self.remote, &survivors, latest.map_or(&[], Source::members)).await;

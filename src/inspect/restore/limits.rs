@@ -45,19 +45,6 @@ pub(super) async fn check(
     for found in hosts {
         findings.extend(found?);
     }
-    if !recovery.has_endpoint(&recovery.survivors) {
-        findings.push(finding(
-            Code::RestoreEndpoint,
-            Severity::Warn,
-            tr!(
-                "the kubelets reach the API only through {hosts}, which is lost"
-                    | "the kubelets reach the API only through {n} lost masters: {hosts}" % recovery.endpoint_on.len(),
-                hosts = lang::listed(&recovery.endpoint_on)
-            ),
-            trs!("The API will come back, but nodes stay NotReady until the endpoint points to a master."),
-            trs!("Point its DNS name to a remaining master, or set `endpoint:` in the cluster file."),
-        ));
-    }
     Ok(findings)
 }
 

@@ -8,10 +8,7 @@ use super::{contents::OldMember, startable::is_half_installed};
 use crate::{
     cluster::{Change, Cluster, HostName, Node, Role, SshSettings},
     formats::flags,
-    inspect::{
-        CONTROL_PLANE, Checked, Component, Components, HostModel, Observed, POD_PROGRAMS, Runs,
-        endpoint::SingleEndpoint, preflight,
-    },
+    inspect::{CONTROL_PLANE, Checked, Component, Components, HostModel, POD_PROGRAMS, Runs, preflight},
     remote::{
         Reader, RemoteError,
         etcd::{EtcdAccess, EtcdLook, OwnStatus},
@@ -235,16 +232,4 @@ pub(super) fn with_lost(checked: &Checked, recovery: &super::Recovery) -> Cluste
         is_lost || checked.cluster.masters.remove.contains(node)
     });
     cluster
-}
-
-/// The masters on which the API endpoint depends. The restored ConfigMaps can name a removed master, which counts only if
-/// a kubelet still uses it.
-pub(super) fn endpoint_on(cluster: &Cluster, observed: &Observed) -> Vec<HostName> {
-    let single = cluster.masters.all().find(|node| {
-        SingleEndpoint::on(cluster, observed, node)
-            .is_some_and(|single| node.role != Role::Removed || !single.nodes.is_empty())
-    });
-    // A DNS name can point to several masters that are all lost.
-    let masters = single.map_or_else(|| SingleEndpoint::removed_masters(cluster, observed), |node| vec![node]);
-    masters.into_iter().map(|node| node.name.clone()).collect()
 }

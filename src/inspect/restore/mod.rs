@@ -12,6 +12,7 @@ mod examine;
 mod external;
 mod file;
 mod keys;
+mod kubelets;
 mod limits;
 mod live;
 mod loss;

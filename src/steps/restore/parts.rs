@@ -97,11 +97,9 @@ pub(super) async fn edit_stopped(
 /// The kubelets that ran before, if they can reach the API when these masters serve.
 pub(super) fn kubelets(cx: &Ctx, recovery: &Recovery, serving: &[Survivor]) -> Option<KubeletsReport> {
     let runs = |node: &&Node| cx.observed.host(&node.name).is_some_and(|seen| seen.components.runs(Program::Kubelet));
-    let hosts = serving
-        .iter()
-        .filter(|one| one.has_apiserver())
-        .map(|one| &one.node)
-        .chain(cx.cluster.workers.iter().filter(runs));
+    let workers =
+        cx.cluster.workers.iter().filter(|node| runs(node) && !recovery.has_expired_kubelet(&cx.observed, node));
+    let hosts = serving.iter().filter(|one| one.has_apiserver()).map(|one| &one.node).chain(workers);
     let kubelets = hosts.filter_map(|node| KubeletIdentity::of(&cx.observed, node)).collect();
     let report = KubeletsReport { api: cx.api_at(&recovery.first().node), kubelets, since: recovery.began };
     recovery.has_endpoint(serving).then_some(report)

@@ -63,7 +63,11 @@ impl Verify {
             .wrong
             .extend(controllers.check(&Observer::silent(&cx.remote, &cx.etcd), &mut Some(self.0.began)).await?);
         answers.wrong.extend(cx.missing(&report).await?);
-        answers.results.push(tr!("controllers and kubelets renew their Leases"));
+        if cx.cluster.workers.iter().any(|worker| self.0.has_expired_kubelet(&cx.observed, worker)) {
+            answers.results.insert(0, tr!("workers with expired certificates stay NotReady: run `banister renew` now"));
+        } else {
+            answers.results.push(tr!("controllers and kubelets renew their Leases"));
+        }
         let nodes = nodes_by_name(&cx.kube().await?.1).await?;
         let lacks_node =
             |host: &&Node| KubeletIdentity::of(&cx.observed, host).is_some_and(|own| own.find(&nodes).is_none());

@@ -7,6 +7,7 @@ mod command;
 mod expired_cas;
 mod guard;
 mod interrupted;
+mod kubelets;
 mod masters;
 pub mod outage;
 pub mod referee;

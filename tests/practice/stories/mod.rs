@@ -335,6 +335,17 @@ fn an_undo_keeps_the_files_of_a_manually_joined_master_whose_apiserver_is_down()
 }
 
 #[test]
+fn a_restore_finishes_although_a_worker_cannot_report() {
+    assert_harmless(&[9151, 9419]);
+}
+
+#[test]
+fn the_last_master_in_the_endpoints_name_is_not_removed_after_an_abandoned_removal() {
+    let played = play(&generate::story(9117));
+    assert!(played.wrong.is_none() && played.to_string().contains("points only to master01"), "{played}");
+}
+
+#[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {
     play_seeds(MANY);

@@ -69,11 +69,21 @@ impl Situation<'_> {
         let can_add = !self.file.lacks_node_names() && !self.world.hosts.values().any(has_stale_copy);
         can_restart
             && !self.file.removes_endpoint()
+            && !self.removes_last_master_in_dns(members)
             && self.ca_keys(members.iter()) == self.ca_keys(staying.intersection(members))
             && (can_add || staying.is_subset(members))
             && self.lists_all(members)
             && !staying.is_disjoint(members)
             && staying.difference(members).all(is_empty)
+    }
+
+    /// Whether the endpoint's name lists no member that stays. An abandoned removal can have taken the others out.
+    fn removes_last_master_in_dns(&self, members: &BTreeSet<HostName>) -> bool {
+        let hosts_file = self.world.hosts[&HostName::new("node01")].files.text("/etc/hosts").unwrap_or_default();
+        let is_in_dns =
+            |host: &&HostName| hosts_file.contains(&format!("{} api.example.com", self.world.hosts[*host].address));
+        let in_dns: BTreeSet<_> = members.iter().filter(is_in_dns).cloned().collect();
+        !in_dns.is_empty() && in_dns.is_subset(&self.listed(Listed::Removed))
     }
 
     /// The checksums of the CA keys that these hosts have.
