@@ -8,8 +8,8 @@ top=$PWD
 export CGO_ENABLED=0 GOFLAGS=-mod=mod GOWORK=off GOPATH=$top/go GOMODCACHE=$top/go/pkg/mod GOCACHE=$top/cache
 # An older Go fetches the version that a module needs.
 export GOTOOLCHAIN=auto
-# The compiler is faster if it collects its garbage less often.
-export GOGC=800 GOMEMLIMIT=3GiB
+# The compiler is faster if it collects its garbage only when memory runs short.
+export GOGC=off GOMEMLIMIT=3GiB
 
 # module NAME: changes to a new module, whose only purpose is to name the versions.
 module() {
@@ -25,18 +25,16 @@ build() { go build -trimpath -gcflags all=-dwarf=false -ldflags "-s -w $1" -o "$
 mkdir -p bin
 
 # The small ones first: if something is wrong, it shows early.
-module cri-tools
-# It names release candidates of Kubernetes' libraries, which not every module proxy has. These are their releases.
+# crictl and containerd share most of their libraries, so one module compiles these only once.
+module runtime
+# cri-tools names release candidates of Kubernetes' libraries, which not every module proxy has. These are their releases.
 for library in api apimachinery cli-runtime client-go component-base cri-api cri-client kubectl kubelet; do
   go mod edit -replace "k8s.io/$library=k8s.io/$library@v0.${cri_tools#1.}"
 done
-go get "sigs.k8s.io/cri-tools@v$cri_tools"
-build '' sigs.k8s.io/cri-tools/cmd/crictl
-
-module containerd
 package=github.com/containerd/containerd/v2
-go get "$package@v$containerd"
-build "-X $package/version.Version=v$containerd" "$package"/cmd/{containerd,containerd-shim-runc-v2,ctr}
+go get "sigs.k8s.io/cri-tools@v$cri_tools" "$package@v$containerd"
+build "-X $package/version.Version=v$containerd" \
+  sigs.k8s.io/cri-tools/cmd/crictl "$package"/cmd/{containerd,containerd-shim-runc-v2,ctr}
 
 module etcd
 go get go.etcd.io/etcd/{server,etcdctl,etcdutl}/v3@v"$etcd"
