@@ -22,6 +22,9 @@ use super::{
 const PROXY: &str = "nginx-proxy";
 const CONF: &str = "/opt/nginx/nginx.conf";
 
+/// The etcd flags that the lab's `--late-elections` adds.
+const ELECTION_FLAGS: [&str; 2] = ["election-timeout", "heartbeat-interval"];
+
 pub async fn all(twin: &mut Twin) {
     for host in ["master01", "master04", "node01"] {
         let apiservers = Look::Components { programs: vec![Program::Apiserver] };
@@ -44,6 +47,7 @@ async fn components(side: &Side, host: &str) -> String {
         let Component { program, runs, process, flags, .. } = component;
         // Kubelet and the runtimes also listen on a random port.
         let ports: Vec<_> = process.iter().flat_map(|process| &process.ports).filter(|port| **port < 32768).collect();
+        let flags: Vec<_> = flags.iter().filter(|(name, _)| !ELECTION_FLAGS.contains(&name.as_str())).collect();
         let flags = Some(flags).filter(|_| matches!(program, Program::Etcd | Program::Apiserver));
         format!("{} {runs:?} {ports:?} {flags:?}", program.name())
     };

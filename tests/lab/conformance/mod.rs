@@ -3,6 +3,9 @@
 //!
 //! Parts that always differ are removed first ([`norm::Norm`]). `tests/simulation.md` lists each of them with
 //! its reason. A new operation without a case does not compile, or fails here ([`twin::word`]).
+//!
+//! Many of etcd's answers name the leader, so it may change only when a case asks for that. These labs therefore use
+//! `--late-elections`: with etcd's default timeout, a leader that waits a second for a processor can be replaced.
 
 mod balancers;
 mod containers;
@@ -26,7 +29,7 @@ use twin::Twin;
 
 #[test]
 fn a_practice_cluster_answers_as_real_hosts_do() {
-    let lab = Lab::fresh(&["--kube", "--workers", "1"]);
+    let lab = Lab::kubernetes(3, 2, 1);
     compared(async {
         let mut twin = Twin::of(&lab, "etcd-3.4", true).await;
         say("files");
@@ -58,7 +61,7 @@ fn a_practice_cluster_answers_as_real_hosts_do() {
 
 /// Compares the API and the tools of an etcd version.
 fn of_etcd(version: &str, scenario: &str, learners: bool) {
-    let lab = Lab::up(version);
+    let lab = Lab::fresh(&["--etcd", version, "--late-elections", "--workers", "1"]);
     compared(async {
         let mut twin = Twin::of(&lab, scenario, false).await;
         twin.op("its etcd", "master01", Look::EtcdVersion { bin: "/usr/local/bin".into() }).await;
