@@ -133,7 +133,7 @@ pub fn parse(printed: &str) -> Lock {
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
+    use std::{process::Command, time::Instant};
 
     use super::*;
     use crate::remote::{Do, Op, script::testing::Place};
@@ -166,9 +166,10 @@ mod tests {
     #[test]
     fn one_gets_it_and_the_other_is_told_who_has_it() {
         let machine = Machine::new();
-        let started = jiff::Timestamp::now().as_second();
+        let started = Instant::now();
         let (status, lock, said) = machine.take("a", 60, None);
-        let elapsed = jiff::Timestamp::now().as_second() - started;
+        // The lease counts whole seconds of uptime, and even the shortest call can span the start of a new second.
+        let elapsed = i64::try_from(started.elapsed().as_secs()).unwrap() + 1;
         assert_eq!((status, &*lock.holder.who), (0, "ann@jump; rm -rf '$HOME'"), "{said}");
         assert!((60 - elapsed..=60).contains(&lock.left), "{lock}");
         let (status, seen, _) = machine.take("b", 60, None);
