@@ -55,7 +55,9 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     let two_person_approval = fields.checked("two_person_approval", check::boolean);
 
     let all: Vec<_> = masters.iter().chain(&etcd_hosts).chain(&workers).collect();
-    let (replaced, others): (Vec<_>, Vec<_>) = all.iter().partition(|host| all.iter().any(|new| new.replaces(host)));
+    // Only removed hosts are compared with all others, because a file can have thousands of workers.
+    let is_replaced = |old: &&Host| old.role == Role::Removed && all.iter().any(|new| new.replaces(old));
+    let (replaced, others): (Vec<_>, Vec<_>) = all.iter().copied().partition(is_replaced);
     cross::duplicates(reader, &replaced, &ssh);
     cross::duplicates(reader, &others, &ssh);
     cross::long_names(reader, &all, domain.as_ref());
