@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use super::{Home, address, cli::Command, commands::no_tui::Console, mistakes, paths};
 use crate::{
-    practice::Scenario,
+    practice::{Scenario, ScenarioError},
     remote::ssh::{Environment, is_host_name},
 };
 
-/// The scenario's name in `practice:NAME`. `practice:2222` is a host with a port.
+/// The scenario's name or file in `practice:NAME`. `practice:2222` is a host with a port.
 pub(super) fn explicit_name(target: &Path) -> Option<&str> {
     target.to_str()?.strip_prefix("practice:").filter(|name| name.parse::<u16>().is_err())
 }
@@ -23,13 +23,10 @@ pub(super) async fn scenario(command: &Command, target: &Path, console: &Console
         (None, Some(name)) if selects_scenario(command, name, console).await? => name,
         _ => return Ok(None),
     };
-    let unknown = || {
-        let known = Scenario::names().collect::<Vec<_>>().join(", ");
-        mistakes::scenario(name, Scenario::names()).unwrap_or_else(|| {
-            tr!("unknown scenario {name}; use {known}, or open a scenario file with `banister practice`", name, known)
-        })
-    };
-    let scenario = Scenario::built_in(name).ok_or_else(unknown)?.map_err(|error| error.to_string())?;
+    let scenario = Scenario::find(name).map_err(|error| {
+        let is_unknown = matches!(error, ScenarioError::Unknown { .. });
+        mistakes::scenario(name, Scenario::names()).filter(|_| is_unknown).unwrap_or_else(|| error.to_string())
+    })?;
     console.mention(tr!("[practice] practice:{name} is a simulated cluster; no real host is read or changed", name));
     Ok(Some(scenario))
 }

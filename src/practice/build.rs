@@ -206,9 +206,9 @@ pub fn cluster_of(scenario: &Scenario, options: Options) -> Result<Cluster, Scen
         file.insert("workers".into(), (0..count).map(worker).collect::<serde_yaml::Value>());
     }
     let text = serde_yaml::to_string(&file).map_err(|e| wrong(e.to_string()))?;
-    // The name of a scenario from a file already has an extension.
+    // Advice names a scenario file by this path, which every command accepts.
     let is_file = Path::new(&scenario.name).extension().is_some_and(|e| e == "yaml" || e == "yml");
-    let path = format!("practice/{}{}", scenario.name, if is_file { "" } else { ".yaml" });
+    let path = if is_file { format!("practice:{}", scenario.name) } else { format!("practice/{}.yaml", scenario.name) };
     let cluster = file::parse(&text, Path::new(&path), None).map_err(|e| wrong(e.to_string()))?;
     Ok(cluster.adding(|node| scenario.new.iter().any(|new| new == node.name.as_str())))
 }

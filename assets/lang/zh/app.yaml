@@ -177,4 +177,3 @@
 "Replace only the key that signs tokens": "只更换签发 token 的密钥"
 "cannot add {name}: {other} has the same address, {address}; choose a different one": "无法添加 {name}：{other} 已使用地址 {address}；请换一个地址"
 "cannot add {name}: another host has the same name; choose a different one": "无法添加 {name}：已有同名的主机；请换一个名称"
-"unknown scenario {name}; use {known}, or open a scenario file with `banister practice`": "没有场景 {name}；使用 {known}，或用 `banister practice` 打开场景文件"

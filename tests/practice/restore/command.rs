@@ -44,3 +44,13 @@ fn a_repair_that_is_blocked_later_admits_its_earlier_changes() {
     let line = format!("practice {} --fast", path.display());
     assert_ends(&line, 4, "blocked by 1 finding; the changes of the earlier stages remain in place");
 }
+
+#[test]
+fn the_advice_for_a_scenario_file_can_be_pasted() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("moved.yaml");
+    std::fs::write(&path, include_str!("../../../assets/practice/new-addresses.yaml")).unwrap();
+    let target = format!("practice:{}", path.display());
+    assert_ends(&format!("renew {target}"), 4, &format!("`banister repair {target}`"));
+    assert_ends(&format!("repair {target}"), 0, "the check found that the cluster works");
+}
