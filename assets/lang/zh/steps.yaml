@@ -413,6 +413,8 @@
 "not renewed, because banister cannot verify their key type or signature: {files}": "banister 无法验证其密钥类型或签名，未续期：{files}"
 "one is missing on a kubelet": "有 kubelet 缺少证书"
 "their certificates may also expire": "它们的证书也会过期"
+"masters that are being added or removed were skipped: {nodes}": "已跳过正在添加或移除的 master：{nodes}"
+"finish that change with `banister apply`, then run again": "用 `banister apply` 完成该变更，然后重新运行"
 "run `banister renew` with the address of a master now: it finds all nodes": "立即用某台 master 的地址运行 `banister renew`：它会找到所有节点"
 "certificates checked on {n} hosts": "已检查 {n} 台主机上的证书"
 "not renewed, because no host has their CA key: {files}": "所有主机上都没有对应的 CA 私钥，未续期：{files}"

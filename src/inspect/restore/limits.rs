@@ -10,7 +10,7 @@ use crate::{
     cluster::{Cluster, Node, Role},
     formats::flags,
     inspect::{
-        Checked, Code, Finding, Manifests, POD_PROGRAMS, Severity, WrongStorage,
+        Checked, Code, Finding, Manifests, Observed, POD_PROGRAMS, Severity, WrongStorage,
         ports::{PortState, unknown_power},
     },
     lang,
@@ -191,7 +191,7 @@ async fn check_host(
     if let Some(file) = needed.find(|file| file.cert.as_ref().is_ok_and(|cert| !cert.valid_at(recovery.began))) {
         block(
             tr!("the certificate in {path} has expired or is not valid yet", path = file.path.display()),
-            advice_for_expired(one),
+            advice_for_expired(&checked.observed, one),
         );
     }
     let written = recovery.chosen.as_ref().and_then(|chosen| chosen.source.contents.as_ref().ok()?.version);
@@ -200,13 +200,17 @@ async fn check_host(
 }
 
 /// A repair renews only the certificates of existing masters.
-fn advice_for_expired(one: &Survivor) -> &'static str {
+fn advice_for_expired(observed: &Observed, one: &Survivor) -> &'static str {
+    let has_returned = observed.last_restore.as_ref().is_some_and(|last| last.record.lost.contains(&one.node.address));
     match one.checked_as {
         Role::Removed => trs!(
             "Delete its `remove: true` from the cluster file, because only masters that stay are renewed. Then run `banister repair`."
         ),
-        Role::New if one.stored.is_none() => trs!(
-            "This master was not completely added, and has no etcd data. Power it off, and run `banister repair` without it. Afterwards, wipe it and add it again."
+        Role::New if has_returned && one.stored.is_some() => trs!(
+            "The last restore left this master out, so banister does not renew its certificates. Wipe it (on kubeadm, run `kubeadm reset` there), then add it again with `banister apply`."
+        ),
+        Role::New => trs!(
+            "This master was not completely added, so banister does not renew its certificates. Power it off, and run `banister repair` without it. Afterwards, wipe it and add it again."
         ),
         _ => trs!("Run `banister repair`: it renews the certificates, and then restores etcd."),
     }
@@ -214,7 +218,7 @@ fn advice_for_expired(one: &Survivor) -> &'static str {
 
 /// Blocks if the etcd of a host cannot use the data of the version that has `written` it.
 pub fn check_version(
-    observed: &crate::inspect::Observed,
+    observed: &Observed,
     host: &crate::cluster::HostName,
     written: Option<Version>,
 ) -> Option<Finding> {

@@ -7,6 +7,7 @@ use super::{
     hosts::{DueWithin, read_hosts},
 };
 use crate::{
+    cluster::Role,
     inspect::{NodeSeen, Runs, apiservers, pending_requests, read_nodes},
     remote::{clean, script::processes::Program},
     steps::{
@@ -33,9 +34,19 @@ pub(super) fn silent_hosts(cx: &Ctx) -> Option<Finding> {
     (!hosts.is_empty()).then(|| Finding::block(None, what, trs!("their certificates may also expire"), fix))
 }
 
-async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
+/// Whether a Node belongs to a master that the cluster file adds or removes. A renewal leaves those out.
+fn is_of_changing_master(cx: &Ctx, node: &NodeSeen) -> bool {
+    let mut changing = cx.observed.hosts.iter().filter(|host| matches!(host.role, Role::New | Role::Removed));
+    changing.any(|host| match &host.seen {
+        Ok(seen) => seen.facts.addresses.iter().any(|address| node.has_address(*address)),
+        Err(_) => node.name.split('.').next() == Some(host.name.plain()),
+    })
+}
+
+/// Blocks on the Nodes whose hosts the renewal has not covered.
+async fn other_nodes(cx: &Ctx, foreign: &Foreign) -> Vec<Finding> {
     let cluster = &cx.cluster;
-    let seen = read_nodes(&cx.remote, &apiservers(cluster), &mut None).await.ok()?;
+    let Ok(seen) = read_nodes(&cx.remote, &apiservers(cluster), &mut None).await else { return Vec::new() };
     let is_known = |n: &NodeSeen| {
         cluster.hosts().chain(&foreign.0).any(|h| Some(h.address) == n.address || cluster.node_name(h) == n.name)
     };
@@ -43,10 +54,23 @@ async fn unknown_nodes(cx: &Ctx, foreign: &Foreign) -> Option<Finding> {
         let mut lost = cx.observed.last_restore.iter().flat_map(|last| &last.record.lost);
         n.ready != crate::inspect::Ready::Yes && lost.any(|address| n.has_address(*address))
     };
-    let nodes = join(seen.nodes.iter().filter(|node| !is_known(node) && !is_lost(node)).map(|node| &node.name));
-    let what = tr!("nodes that are not in the cluster file: {nodes}", nodes);
-    let fix = trs!("run `banister renew` with the address of a master now: it finds all nodes");
-    (!nodes.is_empty()).then(|| Finding::block(None, what, trs!("their certificates may also expire"), fix))
+    let others = seen.nodes.iter().filter(|node| !is_known(node) && !is_lost(node));
+    let (changing, unknown): (Vec<_>, Vec<_>) = others.partition(|node| is_of_changing_master(cx, node));
+    let why = trs!("their certificates may also expire");
+    let mut findings = Vec::new();
+    if !changing.is_empty() {
+        let nodes = join(changing.iter().map(|node| &node.name));
+        let what = tr!("masters that are being added or removed were skipped: {nodes}", nodes);
+        let fix = trs!("finish that change with `banister apply`, then run again");
+        findings.push(Finding::block(None, what, why, fix));
+    }
+    if !unknown.is_empty() {
+        let nodes = join(unknown.iter().map(|node| &node.name));
+        let what = tr!("nodes that are not in the cluster file: {nodes}", nodes);
+        let fix = trs!("run `banister renew` with the address of a master now: it finds all nodes");
+        findings.push(Finding::block(None, what, why, fix));
+    }
+    findings
 }
 
 /// Names of the API services, such as that of the metrics, that do not answer.
@@ -84,9 +108,8 @@ impl StepOn<Cluster> for Verify {
         if let Found::Left(finding) = secret {
             blockers.push(finding);
         }
-        blockers.extend(
-            [silent_hosts(cx), self.foreign.finding(), unknown_nodes(cx, &self.foreign).await].into_iter().flatten(),
-        );
+        blockers.extend(silent_hosts(cx).into_iter().chain(self.foreign.finding()));
+        blockers.extend(other_nodes(cx, &self.foreign).await);
         let mut remarks = vec![tr!("certificates checked on {n} hosts", n = hosts.len())];
         remarks.extend(certs.skipped);
         if let Some(Finding { what, fix, .. }) = pending_requests(&cx.kube().await?.1).await {
