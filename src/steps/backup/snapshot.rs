@@ -74,8 +74,13 @@ pub(in crate::steps) async fn tools(cx: &Ctx, host: &HostName) -> Result<PathBuf
     if !etcd.is_pod() {
         return Ok(etcd.bin.clone());
     }
-    // Any user can start a program with etcd's name, but not in a static pod.
-    let is_etcd = |c: &Component| c.program == Program::Etcd && matches!(c.runs, Runs::StaticPod(_));
+    // Any user can start a program with etcd's name, but not in a static pod. That can outlive its manifest.
+    let is_static = |c: &Component| match c.runs {
+        Runs::StaticPod(_) => true,
+        Runs::Pod(_) => c.can_be_static(),
+        Runs::Unit(_) | Runs::Container(_) | Runs::Other(_) => false,
+    };
+    let is_etcd = |c: &Component| c.program == Program::Etcd && is_static(c);
     let found = read_running(&cx.remote.cached(), host).await?.into_iter().find(is_etcd).and_then(|etcd| etcd.process);
     Ok(found
         .map_or_else(|| etcd.bin.clone(), |process| format!("/proc/{}/root{}", process.pid, etcd.bin.display()).into()))
