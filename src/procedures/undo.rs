@@ -10,13 +10,13 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{
-        CompleteAfter, Mark, PhasedStep,
+        About, CompleteAfter, Mark, PhasedStep, StepId,
         undo::{self, Begun},
     },
     guard::{Cas, Mandate},
     inspect::{Checked, Finding, Severity, rebuild},
     remote::Reader,
-    steps::Ctx,
+    steps::{Ctx, copy, etcd, kubeadm},
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -92,8 +92,12 @@ impl Procedure for Undo {
 
     /// After a whole undo, the next run must not continue with the added masters. After half of one, it must.
     fn mark(&self, cx: &Ctx, earlier: &[Begun]) -> Option<Mark> {
-        if added_masters(cx).is_empty() {
+        let added = added_masters(cx);
+        if added.is_empty() {
             return None;
+        }
+        if cx.cluster.masters.target().any(|node| added.contains(&node.name) && stays_partly_added(cx, node, earlier)) {
+            return Some(super::masters::mark(cx, CompleteAfter::EarlierUndo));
         }
         let actions = earlier.iter().map(|step| step.undo.len()).sum();
         Some(super::masters::mark(cx, CompleteAfter::UndoActions(actions)))
@@ -111,6 +115,21 @@ impl Procedure for Undo {
 /// The masters that the runs to undo have added.
 pub(super) fn added_masters(cx: &Ctx) -> Vec<HostName> {
     BackupName::of_cluster(&cx.backup_name, &cx.cluster).map(|name| name.hosts).unwrap_or_default()
+}
+
+/// Whether an undo leaves a master partly added, because a different machine began the addition.
+fn stays_partly_added(cx: &Ctx, master: &Node, earlier: &[Begun]) -> bool {
+    // The steps after which a host counts as a master.
+    let decisive: &[About] = if cx.cluster.has_etcd(master) {
+        &[etcd::join::ABOUT, kubeadm::member::ABOUT]
+    } else {
+        &[kubeadm::files::ABOUT, copy::addresses::ABOUT]
+    };
+    let is_undone = |about: &About| {
+        let id = StepId { kind: about.kind, host: Some(master.name.clone()) }.to_string();
+        earlier.iter().any(|begun| begun.step == id)
+    };
+    cx.observed.is_part(&cx.cluster, master) && !decisive.iter().any(is_undone)
 }
 
 /// Makes an undo use a master that answers, where the one in its run log has died or left since.

@@ -26,6 +26,8 @@ pub enum CompleteAfter {
     Step(&'static str),
     /// This number of undo actions. After fewer, it is unfinished.
     UndoActions(usize),
+    /// No work of this undo, because it reverses only a later part of the procedure.
+    EarlierUndo,
 }
 
 impl CompleteAfter {
@@ -36,8 +38,9 @@ impl CompleteAfter {
                 let has_step = steps.iter().any(|step| step.about().kind == kind);
                 (has_step && outcome == Outcome::Done).then_some(true)
             }
-            Self::UndoActions(_) if undone == 0 => None,
+            Self::UndoActions(_) | Self::EarlierUndo if undone == 0 => None,
             Self::UndoActions(all) => Some(undone >= all),
+            Self::EarlierUndo => Some(false),
         }
     }
 }

@@ -35,7 +35,7 @@ use std::{
 };
 
 use command::Ending;
-use events::Event;
+use events::{Event, Verb};
 use play::{Played, play};
 
 const VERBS: [&str; 7] = ["apply", "backup", "defrag", "renew", "restore", "transition", "undo"];
@@ -343,6 +343,29 @@ fn a_restore_finishes_although_a_worker_cannot_report() {
 fn the_last_master_in_the_endpoints_name_is_not_removed_after_an_abandoned_removal() {
     let played = play(&generate::story(9117));
     assert!(played.wrong.is_none() && played.to_string().contains("points only to master01"), "{played}");
+}
+
+#[test]
+fn a_restore_does_not_recommend_a_repair_for_a_returned_master_with_expired_certificates() {
+    assert_harmless(&[1251]);
+}
+
+/// One jump host begins an addition. The other one finishes it, and rolls back its own part.
+#[test]
+fn an_addition_continues_after_its_later_part_was_rolled_back() {
+    let mut story = generate::story(1473);
+    story.events.truncate(13);
+    story.events.push(refusals::run(Verb::Apply(Vec::new())));
+    let played = play(&story);
+    let told = &played.commands.values().last().unwrap();
+    assert!(played.wrong.is_none() && told.ended.ending == Ending::Done && told.has_changed, "{played}");
+}
+
+/// A killed restore has parked the manifest of an etcd that is still running.
+#[test]
+fn a_backup_finds_etcdctl_in_a_pod_without_a_manifest() {
+    let played = play(&generate::story(339));
+    assert!(played.wrong.is_none() && played.commands[&21].ended.ending != Ending::Failed, "{played}");
 }
 
 #[test]
