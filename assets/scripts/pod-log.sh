@@ -35,7 +35,9 @@ fi
 # The UID of a static pod has no dashes.
 # shellcheck disable=SC2010
 files=$(ls -t /var/log/pods/"$namespace"_"$pod"-*/"$container"/*.log | grep -E '_[0-9a-f]{32}/' | head -n 2)
-latest=$(container_ids -a | head -n 2)
+# Waits poll this script on busy hosts. A running container has not been killed, so its files are enough.
+latest=
+if [ -z "$running" ] || [ -z "$files" ]; then latest=$(container_ids -a | head -n 2); fi
 for id in $latest; do
   if { ask_crictl inspect "$id" || ask_docker inspect "$id"; } | grep -qE '"reason": "OOMKilled"|"OOMKilled": true'; then echo oom; fi
   break

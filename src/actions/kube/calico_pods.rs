@@ -167,8 +167,10 @@ impl RollPods {
     /// Waits until every pod is Ready, and returns all pods. A pod on a new node needs some time.
     async fn all_ready(&self, cx: &ActionContext, api: &KubeApi) -> Result<Option<Pods>, ActionError> {
         let first_restarts: Mutex<BTreeMap<String, u64>> = Mutex::default();
+        // The environment of a container never changes, and reading it on every node slows down the pods that are starting.
+        let hosts = cx.reader().cached();
         poll(cx, Timer::start(self.deadline, Duration::from_millis(500)), || async {
-            let Some(pods) = stale_pods(&cx.reader(), api, &self.calico, &self.hosts, &self.off).await? else {
+            let Some(pods) = stale_pods(&hosts, api, &self.calico, &self.hosts, &self.off).await? else {
                 return Ok(Check::Done(None));
             };
             let stale = if self.repairs { &[] } else { pods.stale.as_slice() };

@@ -187,11 +187,15 @@ impl Starting {
 
     /// Checks the master once. An error means that more waiting does not help.
     async fn check(&self, cx: &ActionContext, api: &KubeApi) -> Result<Check, ActionError> {
+        let own = api.at(Route::master(&self.host, self.address, api.route().target.port));
+        // This comes first because it starts no process on a host that is busy starting its control plane.
+        if let Err(e) = own.ready().await {
+            return Ok(Check::NotYet(tr!("the apiserver is not healthy yet: {e}", e)));
+        }
         let silent = self.silent(cx).await?;
         if !silent.is_empty() {
             return Ok(Check::NotYet(tr!("not listening yet: {words}", words = silent.join(", "))));
         }
-        let own = api.at(Route::master(&self.host, self.address, api.route().target.port));
         Ok(Check::unless(self.check_node(&own).await.err()))
     }
 
@@ -203,9 +207,8 @@ impl Starting {
         Ok(silent.map(|(port, program)| format!("{program} ({port})")).collect())
     }
 
-    /// Checks apiserver and node through the master's own API. Cordons a node that is not Ready.
+    /// Checks the node through the master's own API. Cordons a node that is not Ready.
     async fn check_node(&self, own: &KubeApi) -> Result<(), String> {
-        own.ready().await.map_err(|e| tr!("the apiserver is not healthy yet: {e}", e))?;
         let Some(name) = &self.node else { return Ok(()) };
         let node = own.node(name).await.map_err(|e| e.to_string())?;
         let node = node.ok_or_else(|| tr!("node {node} is not registered yet", node = name))?;
