@@ -2,7 +2,7 @@
 
 use futures::{StreamExt as _, stream};
 
-use super::{PhasedStep, questions::AT_ONCE};
+use super::{PhasedStep, SharedReads, questions::AT_ONCE};
 use crate::{
     actions::ActionError,
     inspect::{Finding, Severity},
@@ -10,7 +10,8 @@ use crate::{
 
 /// See [`super::Step::blockers_at_start`]. Steps with the same reason give one finding. Changes nothing.
 pub async fn blockers_at_start(steps: &[PhasedStep]) -> Vec<Finding> {
-    let looks: Vec<_> = steps.iter().filter(|step| step.host_answers()).map(blockers_of).collect();
+    let reads = SharedReads::default();
+    let looks: Vec<_> = steps.iter().filter(|step| step.host_answers()).map(|step| blockers_of(step, &reads)).collect();
     let found: Vec<Finding> = stream::iter(looks).buffered(AT_ONCE).concat().await;
     let mut all: Vec<Finding> = Vec::new();
     for finding in found.into_iter().filter(|finding| finding.severity == Severity::Block) {
@@ -21,8 +22,8 @@ pub async fn blockers_at_start(steps: &[PhasedStep]) -> Vec<Finding> {
     all
 }
 
-async fn blockers_of(step: &PhasedStep) -> Vec<Finding> {
-    match step.blockers_at_start().await {
+async fn blockers_of(step: &PhasedStep, reads: &SharedReads) -> Vec<Finding> {
+    match reads.attach(step).blockers_at_start().await {
         Ok(findings) | Err(ActionError::Blocked(findings)) => findings,
         Err(error @ (ActionError::NotVerified(_) | ActionError::Pki { .. })) => vec![Finding::block(
             None,

@@ -10,7 +10,8 @@ use super::{
     pace::{Pace, PromptNumber},
     phase::PhasedStep,
     plan::PlanView,
-    step::{About, Probe, Risk, StepId},
+    reads::SharedReads,
+    step::{About, Probe, Risk, SharedStep, StepId},
     undo::{self, is_undo},
 };
 
@@ -128,15 +129,16 @@ async fn patiently(ahead: impl Future<Output = Option<Ahead>>) -> Ahead {
     timeout(PATIENCE, ahead).await.ok().flatten().unwrap_or(Ahead::Unknown)
 }
 
-async fn preview(step: &PhasedStep) -> Option<Ahead> {
+async fn preview(step: &SharedStep) -> Option<Ahead> {
     Some(Ahead::Planned(Arc::new(step.forecast().await.ok()?.view)))
 }
 
-async fn preview_ahead(step: &PhasedStep) -> Ahead {
+async fn preview_ahead(step: &PhasedStep, reads: &SharedReads) -> Ahead {
     // It never asks, and would wait for the results of the other steps.
     if step.risk() == Risk::ReadOnly {
         return Ahead::Unknown;
     }
+    let step = &reads.attach(step);
     let ahead = async {
         match step.probe().await.ok()? {
             Probe::Done(seen) => Some(Ahead::Done(seen)),
@@ -149,7 +151,9 @@ async fn preview_ahead(step: &PhasedStep) -> Ahead {
 
 /// In the order of the steps. A slow one does not delay the start of the others.
 async fn preview_all(steps: &[PhasedStep], progress: &(dyn Fn(usize) + Sync)) -> Vec<Ahead> {
-    let previews: Vec<_> = (0..steps.len()).map(|at| async move { (at, preview_ahead(&steps[at]).await) }).collect();
+    let reads = &SharedReads::default();
+    let previews: Vec<_> =
+        (0..steps.len()).map(|at| async move { (at, preview_ahead(&steps[at], reads).await) }).collect();
     let mut finished = stream::iter(previews).buffer_unordered(AT_ONCE).enumerate();
     let mut all = vec![Ahead::Unknown; steps.len()];
     while let Some((before, (at, ahead))) = finished.next().await {

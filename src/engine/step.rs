@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use super::{plan::Plan, texts};
+use super::{SharedReads, plan::Plan, texts};
 use crate::{actions::ActionError, cluster::HostName, inspect::Finding};
 
 /// Risk of a step, from lowest to highest. The help texts are those of `--auto-approve`.
@@ -157,6 +157,11 @@ pub trait Step: Send + Sync {
     /// Whether earlier steps will give it work, even if the last probe found it done.
     fn follows(&self) -> bool {
         false
+    }
+
+    /// The same step, which reads the hosts through `reads`. `None` if it cannot share answers.
+    fn sharing(&self, _reads: &SharedReads) -> Option<SharedStep> {
+        None
     }
 
     /// What would block it later, whatever the steps before it do. This blocks the whole run at its start.

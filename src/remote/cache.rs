@@ -13,10 +13,15 @@ use super::{
     Asked, BoxStream, Io, Look, Op, Output, Reader, Remote, RemoteError, SecretBytes, SharedRemote, Target, locked,
     script::shell,
 };
-use crate::{cluster::HostName, pki::hex};
+use crate::{
+    cluster::{Cluster, HostName},
+    pki::hex,
+};
 
 struct Cache {
     remote: SharedRemote,
+    /// The workers of this cluster are asked every time.
+    except_workers_of: Option<Arc<Cluster>>,
     unreachable: Mutex<HashMap<HostName, RemoteError>>,
     answers: Mutex<HashMap<HostName, Vec<(Look, Answer)>>>,
     /// Names that a host had to resolve. The others will have to, too.
@@ -38,13 +43,13 @@ impl Reader {
     /// Like [`Self::cached`]. These hosts are never asked, and answer with their error.
     #[must_use]
     pub fn cached_without(&self, gone: HashMap<HostName, RemoteError>) -> Self {
-        Self::new(Arc::new(Cache {
-            remote: self.remote.clone(),
-            unreachable: Mutex::new(gone),
-            answers: Mutex::default(),
-            names: Mutex::default(),
-            turns: Mutex::default(),
-        }))
+        Self::new(Arc::new(Cache { unreachable: Mutex::new(gone), ..Cache::new(self.remote.clone()) }))
+    }
+
+    /// Like [`Self::cached`], but keeps no answers of workers, because there can be thousands.
+    #[must_use]
+    pub(crate) fn cached_except_workers(&self, cluster: Arc<Cluster>) -> Self {
+        Self::new(Arc::new(Cache { except_workers_of: Some(cluster), ..Cache::new(self.remote.clone()) }))
     }
 
     /// See [`Remote::forget`].
@@ -65,6 +70,21 @@ impl Reader {
 }
 
 impl Cache {
+    fn new(remote: SharedRemote) -> Self {
+        Self {
+            remote,
+            except_workers_of: None,
+            unreachable: Mutex::default(),
+            answers: Mutex::default(),
+            names: Mutex::default(),
+            turns: Mutex::default(),
+        }
+    }
+
+    fn skips(&self, host: &HostName) -> bool {
+        self.except_workers_of.as_ref().is_some_and(|cluster| cluster.is_worker(host))
+    }
+
     fn known(&self, host: &HostName) -> Result<(), RemoteError> {
         locked(&self.unreachable).get(host).map_or(Ok(()), |error| Err(error.clone()))
     }
@@ -83,7 +103,7 @@ impl Cache {
 
     /// Keeps answers that are not errors: those have a message, which is not kept.
     fn keep(&self, host: &HostName, look: &Look, status: u32, stdout: &[u8]) {
-        if matches!(status, 0 | shell::NOT_THERE) {
+        if matches!(status, 0 | shell::NOT_THERE) && !self.skips(host) {
             let answer = (status, SecretBytes::new(stdout.to_vec()));
             locked(&self.answers).entry(host.clone()).or_default().push((look.clone(), answer));
         }
@@ -101,6 +121,10 @@ fn is_steady(look: &Look) -> bool {
             | Look::StatSmall { .. }
             | Look::ListTree { .. }
             | Look::ListDir { .. }
+            | Look::ListEntries { .. }
+            | Look::FindMentions { .. }
+            | Look::FindPrograms { .. }
+            | Look::ContainerEnv { .. }
             | Look::StoredMember { .. }
             | Look::Homes
             | Look::UnitState { .. }
@@ -142,6 +166,9 @@ impl Remote for Cache {
     }
 
     async fn prepare(&self, host: &HostName, mut looks: Vec<Look>) -> Option<Asked> {
+        if self.skips(host) {
+            return None;
+        }
         let turn = locked(&self.turns).entry(host.clone()).or_default().clone();
         let _turn = turn.lock().await;
         if looks.iter().any(|look| matches!(look, Look::Facts { .. })) {

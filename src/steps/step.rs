@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use tokio::sync::Mutex;
 
 use super::{prelude::*, safety::check_quorum};
-use crate::engine::{Step, step::SharedStep};
+use crate::engine::{SharedReads, Step, step::SharedStep};
 
 /// Result of an `async fn` of a step. Not `#[async_trait]`: its lifetime bounds make the compiler check `Send` for each
 /// function again, which doubles the time of a build.
@@ -132,16 +132,17 @@ struct Bound<T: Target, S: StepOn<T>> {
     about: &'static About,
     cx: Arc<Ctx>,
     target: Arc<T>,
-    step: S,
+    step: Arc<S>,
     /// State of the last probe that found work. The preview follows at once, so it need not read it again.
-    probed: Mutex<Option<S::State>>,
+    probed: Arc<Mutex<Option<S::State>>>,
     /// [`StepOn::follows`] at the last probe.
-    follows: AtomicBool,
+    follows: Arc<AtomicBool>,
 }
 
 impl<T: Target, S: StepOn<T>> Bound<T, S> {
     fn shared(about: &'static About, cx: &Arc<Ctx>, target: Arc<T>, step: S) -> SharedStep {
-        Arc::new(Self { about, cx: cx.clone(), target, step, probed: Mutex::default(), follows: AtomicBool::default() })
+        let step = Arc::new(step);
+        Arc::new(Self { about, cx: cx.clone(), target, step, probed: Arc::default(), follows: Arc::default() })
     }
 
     async fn fill(&self, mut plan: Plan) -> Result<Plan> {
@@ -195,6 +196,17 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
 
     fn follows(&self) -> bool {
         self.follows.load(Ordering::Relaxed)
+    }
+
+    fn sharing(&self, reads: &SharedReads) -> Option<SharedStep> {
+        Some(Arc::new(Self {
+            about: self.about,
+            cx: Arc::new(self.cx.sharing(reads)),
+            target: self.target.clone(),
+            step: self.step.clone(),
+            probed: self.probed.clone(),
+            follows: self.follows.clone(),
+        }))
     }
 
     async fn blockers_at_start(&self) -> Result<Vec<Finding>> {

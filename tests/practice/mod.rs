@@ -11,6 +11,7 @@ mod etcd_settings;
 mod faults;
 mod faults_kube;
 mod firewall;
+mod fresh_reads;
 mod full_disk;
 mod groups;
 mod guard;

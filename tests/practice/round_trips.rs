@@ -1,12 +1,15 @@
-//! Counts the round trips of a check that wait for each other. The clock stands still, and only they advance it.
+//! Counts the round trips that wait for each other. The clock stands still, and only they advance it.
 
 use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use banister::{
+    app::{Home, Session},
     cluster::HostName,
+    engine::questions::foresee,
     inspect::check,
     practice::Practice,
+    procedures::{Masters, Task},
     remote::{BoxStream, Io, Op, Output, Reader, Remote, RemoteError, Target},
 };
 use tokio::time::{Instant, sleep};
@@ -51,4 +54,21 @@ fn a_check_needs_few_round_trips() {
         })
     });
     assert!(counts.iter().all(|count| *count <= 23), "{counts:?}");
+}
+
+#[test]
+fn planning_a_scale_out_needs_few_round_trips() {
+    let count = in_still_time(async {
+        let desk = TestCluster::new("etcd-3.4");
+        let dir = tempfile::tempdir().unwrap();
+        let home = Home { state: dir.path().join("state"), data: dir.path().join("data") };
+        let remote = Arc::new(Distant(desk.practice.clone()));
+        let session = Session::simulated(desk.cluster().clone(), remote, home, jiff::Timestamp::now());
+        let checked = session.check().await;
+        let began = Instant::now();
+        let prepared = Box::pin(session.start(&Task::whole(Masters), checked)).await.prepared.unwrap().unwrap();
+        assert_eq!(foresee(&prepared.steps, &|_| ()).await.len(), prepared.steps.len());
+        began.elapsed().as_millis() / ROUND_TRIP.as_millis()
+    });
+    assert!(count <= 240, "{count}");
 }

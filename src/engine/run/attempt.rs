@@ -13,7 +13,7 @@ use super::{
 use crate::{
     actions::{ActionError, AnyAction, Shown, UndoAction},
     engine::{
-        Confirmed, Event, PhasedStep, PlanView, Probe, SharedStep,
+        Confirmed, Event, PhasedStep, PlanView, Probe, SharedReads, SharedStep,
         changes::changes,
         event::StepState,
         failure::unsure,
@@ -80,7 +80,8 @@ impl Engine {
         run: &mut Progress<'_>,
     ) -> Result<StepEnd, StepError> {
         let id = step.id();
-        match step.probe().await.map_err(|error| before(trs!("checking the cluster"), error))? {
+        let reads = SharedReads::default();
+        match reads.attach(step).probe().await.map_err(|error| before(trs!("checking the cluster"), error))? {
             Probe::Done(seen) => {
                 self.log(Record::Found { step: step.log_name(), seen: seen.clone() })?;
                 self.state(&id, StepState::AlreadyDone(seen));
@@ -91,7 +92,7 @@ impl Engine {
             }
             Probe::Todo(_) => {}
         }
-        let (plan, reviewed) = self.plan(step, true).await?;
+        let (plan, reviewed) = self.plan(step, reads, true).await?;
         let view = plan.view.clone();
 
         if self.operator.take_pause() {
@@ -122,12 +123,19 @@ impl Engine {
         Ok(StepEnd::Done)
     }
 
-    /// Plans a step, and passes the plan to its safety check and to the guard. `asks` is false if no question follows.
-    pub(super) async fn plan(&self, step: &SharedStep, asks: bool) -> Result<(ShownPlan, Reviewed), StepError> {
+    /// Plans a step, and passes the plan to its safety check and to the guard. `reads` has the answers to its probe, and
+    /// `asks` is false if no question follows.
+    pub(super) async fn plan(
+        &self,
+        step: &SharedStep,
+        mut reads: SharedReads,
+        asks: bool,
+    ) -> Result<(ShownPlan, Reviewed), StepError> {
         let mut is_repeated = false;
         let (plan, reviewed, safe) = loop {
+            let step = &std::mem::take(&mut reads).attach(step);
             let mut plan = step.preview().await.map_err(|error| before(trs!("planning the step"), error))?;
-            let (reviewed, safe) = tokio::join!(self.review(step, &mut plan, asks), self.safety_check(step));
+            let (reviewed, safe) = tokio::join!(self.review(step, &mut plan, asks), self.judge_safety(step));
             if is_repeated || safe.is_err() || !matches!(reviewed, Err(ActionError::Blocked(_))) {
                 break (plan, reviewed, safe);
             }
@@ -218,9 +226,10 @@ impl Engine {
     /// Repeats a failed verification, because a lost packet or a busy host is no reason to report a
     /// finished step as failed, or to undo it.
     async fn verify_patiently(&self, step: &SharedStep) -> Result<Vec<String>, ActionError> {
+        let verify = || async { SharedReads::default().attach(step).verify().await };
         let began = Instant::now();
         for pause in AGAIN {
-            let error = match step.verify().await {
+            let error = match verify().await {
                 Err(error) if began.elapsed() < VERIFY_WITHIN => error,
                 result => return result,
             };
@@ -232,11 +241,15 @@ impl Engine {
             )));
             tokio::time::sleep(pause).await;
         }
-        step.verify().await
+        verify().await
     }
 
-    /// Fails if the safety check of a step finds blockers.
+    /// Reads the hosts again, and fails if the safety check of a step finds blockers.
     pub(super) async fn safety_check(&self, step: &SharedStep) -> Result<(), ActionError> {
+        self.judge_safety(&SharedReads::default().attach(step)).await
+    }
+
+    async fn judge_safety(&self, step: &SharedStep) -> Result<(), ActionError> {
         let mut findings = step.safety_check().await?;
         findings.retain(|f| f.severity == Severity::Block);
         if findings.is_empty() {

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     actions::ActionError,
-    engine::{Confirmed, Engine, event::StepState, step::SharedStep},
+    engine::{Confirmed, Engine, SharedReads, event::StepState, step::SharedStep},
     inspect::Severity,
 };
 
@@ -17,7 +17,7 @@ impl Engine {
         let mut attempt = Attempt::new(Vec::new());
         let undone = async {
             // Checked again, because minutes may pass between question and answer.
-            let (plan, reviewed) = self.plan(undo_step, false).await?;
+            let (plan, reviewed) = self.plan(undo_step, SharedReads::default(), false).await?;
             self.apply(undo_step, plan, reviewed, Confirmed::to_undo(&id), &mut attempt).await
         };
         let error = match undone.await {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::{
     actions::{Observer, wait::Condition},
     cluster::Layout,
+    engine::SharedReads,
     guard::{Identity, Mandate, Site},
     inspect::Observed,
     remote::{HostReader, Reader, etcd::EtcdLook},
@@ -32,6 +33,12 @@ impl Ctx {
     /// Reads from a host.
     pub fn on<'a>(&'a self, host: &'a HostName) -> HostReader<'a> {
         self.remote.on(host)
+    }
+
+    /// The same context, which asks the masters and etcd hosts each question only once.
+    pub(in crate::steps) fn sharing(&self, reads: &SharedReads) -> Self {
+        let remote = reads.reader(|| self.remote.cached_except_workers(self.cluster.clone()));
+        Self { remote, ..self.clone() }
     }
 
     /// Paths and names on a host.

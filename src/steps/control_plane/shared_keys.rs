@@ -99,6 +99,9 @@ async fn read_fingerprint(cx: &Ctx, master: &Master<'_>, file: &SharedFile) -> R
 pub async fn compare(cx: &Ctx, masters: &[&Node]) -> Result<Result<Vec<String>, Vec<Finding>>> {
     let files = find_shared(cx).await?;
     let masters = futures::future::try_join_all(masters.iter().map(|node| Master::read(cx, node))).await?;
+    let paths_on = |master: &Master<'_>| files.iter().map(|file| master.path_of(file)).collect();
+    let fetches: Vec<_> = masters.iter().map(|master| cx.on(master.host).prepare_secrets(paths_on(master))).collect();
+    futures::future::join_all(fetches).await;
     let results = futures::future::try_join_all(files.iter().map(|f| compare_file(cx, &masters, f))).await?;
     Ok(all_or_findings(results))
 }

@@ -59,6 +59,7 @@ impl StepOn<Node> for Addresses {
         let special = copied::find_special(cx, node).await?;
         // Once kubelet runs, Calico's agent rewrites its own files.
         let ours = |path: &PathBuf| !running || path.starts_with(&cx.layout(node).kube.dir);
+        DerivedFile::prepare(cx, node, &special.named).await;
         let mut made = Vec::new();
         for file in special.named.iter().filter(|f| ours(&f.path)) {
             let text = for_new_master(cx, file, &conversion).map_err(cannot_edit(&cx.source().name, &file.path))?;

@@ -152,6 +152,7 @@ pub(super) async fn search(
 }
 
 pub async fn read_all(cx: &Ctx, host: &HostName, paths: BTreeSet<PathBuf>) -> Result<Vec<Existing>> {
+    cx.on(host).prepare_secrets(paths.iter().cloned().collect()).await;
     let mut files = Vec::new();
     for path in paths {
         files.extend(read(cx, host, &path).await?);

@@ -7,7 +7,7 @@ use crate::{
         new_master::{Conversion, Mention, is_environment, mentions},
     },
     inspect::FlagSource,
-    remote::SecretBytes,
+    remote::{Look, SecretBytes},
     steps::{etcd::members::with_all_members, prelude::*},
 };
 
@@ -30,6 +30,14 @@ pub struct DerivedFile {
 }
 
 impl DerivedFile {
+    /// Fetches all that [`Self::read`] needs for these files, with one command for each host.
+    pub async fn prepare(cx: &Ctx, new_master: &Node, files: &[Existing]) {
+        let states: Vec<_> = files.iter().map(|file| Look::Stat { paths: vec![file.path.clone()] }).collect();
+        let contents = files.iter().map(|file| Look::ReadSecret { path: file.path.clone() });
+        let of_new_master = contents.chain(states.clone()).collect();
+        tokio::join!(cx.remote.prepare(&cx.source().name, states), cx.remote.prepare(&new_master.name, of_new_master));
+    }
+
     /// Reads the current file on the new master. `text` is the expected one.
     pub async fn read(
         cx: &Ctx,

@@ -64,6 +64,7 @@ impl KubeletFiles {
                 tr!("add --{flag} to kubelet's arguments on {source}, then run again", flag = NAME_FLAG, source),
             );
         }
+        DerivedFile::prepare(cx, node, &special.kubelet).await;
         let mut made = Vec::new();
         for (file, text) in special.kubelet.iter().zip(texts) {
             made.push(DerivedFile::read(cx, node, &conversion, file, text).await?);

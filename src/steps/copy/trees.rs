@@ -1,5 +1,7 @@
 //! Copies directories from the source master through this machine, and writes Calico's name for the node.
 
+use futures::future::try_join_all;
+
 use super::{copied, host_checks};
 use crate::{
     actions::{copy::CopyFile, tree::CopyTree},
@@ -137,6 +139,11 @@ fn find_wrong(cx: &Ctx, root: &Path, source: &Listing, mine: &Listing, running: 
     wrong
 }
 
+async fn list_all(cx: &Ctx, host: &HostName, roots: &[PathBuf], except: &[PathBuf]) -> Result<Vec<Listing>> {
+    let listings: Vec<_> = roots.iter().map(|root| cx.on(host).listing(root, except)).collect();
+    Ok(try_join_all(listings).await?)
+}
+
 impl StepOn<Node> for Trees {
     const ABOUT: &'static About = &ABOUT;
     type State = CopiedTrees;
@@ -145,11 +152,12 @@ impl StepOn<Node> for Trees {
         let except = copied::find_special(cx, node).await?.left_out(cx);
         let running = host_checks::is_running(cx, node).await?;
         let mut trees = Vec::new();
-        for root in copied::roots(cx) {
-            let (source, mine) = tokio::try_join!(
-                cx.on(&cx.source().name).listing(&root, &except),
-                cx.on(&node.name).listing(&root, &except)
-            )?;
+        let roots = copied::roots(cx);
+        let (theirs, own) = tokio::try_join!(
+            list_all(cx, &cx.source().name, &roots, &except),
+            list_all(cx, &node.name, &roots, &except)
+        )?;
+        for (root, (source, mine)) in roots.into_iter().zip(theirs.into_iter().zip(own)) {
             if !source.is_empty() {
                 let wrong = find_wrong(cx, &root, &source, &mine, running);
                 let is_in_use = are_in_use(cx, node) && !mine.is_empty() && root == cx.layout(cx.source()).kube.dir;
