@@ -8,7 +8,7 @@ use banister::{
     practice::pki::{authority, leaf, params},
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use rcgen::{BasicConstraints, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
+use rcgen::{BasicConstraints, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, SanType};
 
 use super::renew_limits::{assert_done, ca, client, info, kubeadm_ca, put, text};
 use crate::support::harness::{RENEWAL_DATE, TestCluster};
@@ -59,6 +59,47 @@ async fn each_user_in_the_kubeconfig_of_the_login_user_is_checked_and_renewed() 
     }
     assert_done(&desk.undo_step().await);
     assert_eq!(text(&desk, "master01", path), before);
+}
+
+const BOOTSTRAP: &str = "/etc/kubernetes/bootstrap-kubelet.conf";
+
+/// A common workaround for a kubelet that does not start is to copy `admin.conf` to its bootstrap kubeconfig.
+fn leave_expired_bootstrap_kubeconfig(desk: &TestCluster, host: &str, issuer: &Issuer<'_, KeyPair>) {
+    let [cert, key] = client(issuer, "system:masters", "kubernetes-admin", 400, 365).map(|pem| STANDARD.encode(pem));
+    let context = "current-context: a\ncontexts:\n- { name: a, context: { user: a } }\n";
+    let user = format!("users:\n- name: a\n  user:\n    client-certificate-data: {cert}\n    client-key-data: {key}\n");
+    put(desk, host, BOOTSTRAP, &format!("{context}{user}"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_expired_bootstrap_kubeconfig_is_only_a_warning_once_kubelet_has_its_own_certificate() {
+    let desk = TestCluster::new("kubeadm");
+    leave_expired_bootstrap_kubeconfig(&desk, "master02", &kubeadm_ca(&desk));
+    let found = loud(&desk).await;
+    assert!(
+        matches!(&found[..], [only] if only.severity == Severity::Warn && only.what.starts_with(BOOTSTRAP)),
+        "{found:#?}"
+    );
+    assert_done(&desk.renew(Some(30)).await);
+    assert_eq!(loud(&desk).await, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_expired_bootstrap_kubeconfig_blocks_while_kubelet_needs_it() {
+    let desk = TestCluster::new("kubeadm");
+    leave_expired_bootstrap_kubeconfig(&desk, "master02", &kubeadm_ca(&desk));
+    put(&desk, "master02", "/etc/kubernetes/kubelet.conf", "");
+    let found = loud(&desk).await;
+    let expired = found.iter().flat_map(Finding::with_causes).find(|one| one.what.starts_with(BOOTSTRAP));
+    assert_eq!(expired.map(|one| one.severity), Some(Severity::Block), "{found:#?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unused_bootstrap_kubeconfig_from_a_former_cluster_does_not_leave_a_renewal_incomplete() {
+    let desk = TestCluster::new("kubeadm");
+    let former = authority(params(&[(DnType::CommonName, "former")], 900, 3650)).unwrap();
+    leave_expired_bootstrap_kubeconfig(&desk, "node01", &former);
+    assert_done(&desk.renew(None).await);
 }
 
 #[tokio::test(start_paused = true)]

@@ -132,6 +132,9 @@ impl Inspection<'_> {
         if let Some(OfKubelet { file, is_lost }) = certificates::of_kubelet(self.remote, name, &of_kubelet).await? {
             seen.lost_kubelet_cert = is_lost.then(|| file.path.clone());
             seen.kubelet_cert_expiry = file.cert.as_ref().ok().map(|cert| cert.not_after);
+            if file.cert.is_ok() {
+                mark_bootstrap_as_spare(&mut seen.certificates, &seen.components, &of_kubelet);
+            }
             if !seen.uses(&file.path) {
                 seen.certificates.push(file);
             }
@@ -210,6 +213,15 @@ impl Inspection<'_> {
             Ok(Named::NoUnit) | Err(RemoteError::Failed { .. }) => Ok(None),
             Err(e) => Err(e),
         }
+    }
+}
+
+/// A kubelet that has a certificate in its own `kubeconfig` no longer reads its bootstrap kubeconfig.
+fn mark_bootstrap_as_spare(certificates: &mut [CertOnDisk], components: &Components, kubeconfig: &Path) {
+    let bootstrap = components.get(Program::Kubelet).and_then(|kubelet| kubelet.file("bootstrap-kubeconfig"));
+    let Some(bootstrap) = bootstrap.filter(|path| path != kubeconfig) else { return };
+    for file in certificates.iter_mut().filter(|file| file.path == bootstrap) {
+        file.is_spare = true;
     }
 }
 

@@ -26,7 +26,8 @@ pub struct CertOnDisk {
     pub issued_by_ca: Option<bool>,
     /// The other certificates in the file: the chain after a server's or client's, or the rest of a bundle of CAs.
     pub rest: Vec<CertInfo>,
-    /// Whether it is that of a user in a kubeconfig whose current context has another user.
+    /// Whether it is an unused credential in a kubeconfig: the current context has a different user, or kubelet has
+    /// finished its bootstrap.
     pub is_spare: bool,
 }
 
