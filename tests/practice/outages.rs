@@ -99,6 +99,26 @@ fn a_scheduler_without_a_manifest_blocks_only_if_it_is_the_last() {
     });
 }
 
+/// A Node is also not ready for a moment after the restart of kubelet that often follows an edit.
+#[test]
+fn a_broken_manifest_is_reported_before_a_node_that_is_not_ready() {
+    in_still_time(async {
+        let desk = cluster();
+        for program in ["kube-controller-manager", "kube-scheduler"] {
+            edit(&desk, &manifest("master02", program), "  containers:", " containers: [");
+        }
+        for network in desk.host("master02", |host| host.files.children("/etc/cni/net.d".as_ref())) {
+            desk.practice.remove_file(&format!("master02:{}", network.display())).unwrap();
+        }
+        let expected = [
+            ("Warn controller-manager.down", "kube-controller-manager.yaml"),
+            ("Warn scheduler.down", "kube-scheduler.yaml"),
+            ("Warn node.not-ready", "cni config uninitialized"),
+        ];
+        assert_finds(&desk, &expected).await;
+    });
+}
+
 #[test]
 fn kubelet_and_the_runtime_explain_all_that_needs_them() {
     in_still_time(async {

@@ -48,6 +48,8 @@ const EXPLAINS: &[(Code, &[Code])] = &[
     (Code::EtcdUnitDown, &[]),
     (Code::EtcdPodDown, &[]),
     (Code::ApiserverDown, &[]),
+    (Code::ControllerManagerDown, &[]),
+    (Code::SchedulerDown, &[]),
     (Code::HostProgramsMissing, &[Code::EtcdVersionUnknown]),
 ];
 
