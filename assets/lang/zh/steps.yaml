@@ -1,7 +1,7 @@
 # Chinese for the texts in src/steps: the English text of the code, then the Chinese.
 "; over 825 days: to shorten it, set `certificates: { lifetime_days: … }`": "；超过 825 天：如需缩短，设置 `certificates: { lifetime_days: … }`"
 "lifetime {days} days{long}": "有效天数：{days}{long}"
-"{host}:{cert} does not match the key in use": "{host}:{cert} 与正在使用的密钥不匹配"
+"{cert} does not match the key in use": "{cert} 与正在使用的密钥不匹配"
 "an apiserver does not start if its certificate and key do not match": "证书与密钥不匹配时，apiserver 无法启动"
 "replace it with the certificate and key in use ({name}:{in_use_path}), then run again": "换成正在使用的证书和密钥（{name}:{in_use_path}），然后重新运行"
 "{cert} lacks SANs: {names}": "{cert} 缺少 SAN：{names}"
@@ -337,6 +337,7 @@
 "without them, kubeadm would create a new CA, and the new master could not join ({pki})": "缺少它们时，kubeadm 会创建另一个 CA，新 master 就无法加入（{pki}）"
 "restore the missing files on one master, then run again": "在一台 master 上恢复缺少的文件，然后重新运行"
 "{path} belongs to another cluster": "{path} 属于另一个集群"
+"the certificate in {path} is left from an earlier join, and has expired": "{path} 中的证书是之前加入集群时遗留的，已经过期"
 "kubeadm reuses existing files, and these would prevent the new master from joining": "kubeadm 会沿用已有的文件，导致新 master 无法加入"
 "if the host is not in use, run `kubeadm reset` there, then run again": "如果该主机没有在使用，在那里执行 `kubeadm reset`，然后重新运行"
 "{n} files match {host}, and the manifests are in place": "{n} 个文件与 {host} 一致，清单已就位"

@@ -61,7 +61,7 @@ impl StepOn<Cluster> for Sign {
         if !seen.same_key() {
             return Probe::Blocked(vec![Finding::block(
                 Some(host),
-                tr!("{host}:{cert} does not match the key in use", host, cert),
+                tr!("{cert} does not match the key in use", cert),
                 trs!("an apiserver does not start if its certificate and key do not match"),
                 tr!(
                     "replace it with the certificate and key in use ({name}:{in_use_path}), then run again",

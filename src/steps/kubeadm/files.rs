@@ -2,6 +2,7 @@
 
 use super::{
     carried::{Carried, blueprint},
+    expired,
     join::{absent, has_joined, kubeadm_join, kubeadm_settings, undo_join},
 };
 use crate::{
@@ -96,6 +97,15 @@ fn check_needs(node: &Node, blueprint: &Blueprint) -> Option<Finding> {
     })
 }
 
+fn unusable_file(host: &HostName, what: String) -> Finding {
+    Finding::block(
+        Some(host),
+        what,
+        trs!("kubeadm reuses existing files, and these would prevent the new master from joining"),
+        trs!("if the host is not in use, run `kubeadm reset` there, then run again"),
+    )
+}
+
 impl StepOn<Node> for Files {
     const ABOUT: &'static About = &ABOUT;
     type State = JoinFiles;
@@ -120,12 +130,8 @@ impl StepOn<Node> for Files {
             )));
         };
         if let Some(foreign) = shared.replaced() {
-            return Ok(JoinFiles::Blocked(Finding::block(
-                Some(host),
-                tr!("{path} belongs to another cluster", path = foreign.display()),
-                trs!("kubeadm reuses existing files, and these would prevent the new master from joining"),
-                trs!("if the host is not in use, run `kubeadm reset` there, then run again"),
-            )));
+            let what = tr!("{path} belongs to another cluster", path = foreign.display());
+            return Ok(JoinFiles::Blocked(unusable_file(host, what)));
         }
         if let Some(finding) = check_needs(node, &blueprint) {
             return Ok(JoinFiles::Blocked(finding));
@@ -138,8 +144,14 @@ impl StepOn<Node> for Files {
             Carried::read(cx, from, host, inputs),
             Carried::read(cx, from, host, unit_parts),
             Carried::read(cx, from, host, first_pods),
-            absent(cx, host, own)
+            absent(cx, host, own.clone())
         )?;
+        own.retain(|path| !missing.contains(path));
+        if let Some(path) = expired::find(cx, node, own).await? {
+            let what =
+                tr!("the certificate in {path} is left from an earlier join, and has expired", path = path.display());
+            return Ok(JoinFiles::Blocked(unusable_file(host, what)));
+        }
         let compared = Compared { shared, inputs, unit_parts, manifests, missing, settings, left_out };
         Ok(JoinFiles::Files(Box::new(compared)))
     }

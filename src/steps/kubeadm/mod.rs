@@ -3,6 +3,7 @@
 
 pub(super) mod carried;
 pub mod endpoint;
+mod expired;
 pub mod files;
 pub mod images;
 pub mod join;
