@@ -31,7 +31,7 @@ pub struct Runs {
     pub(super) logs: Vec<Log>,
     /// The number of steps that an undo reverses.
     pub(super) undoable: usize,
-    has_removal: bool,
+    has_permanent_change: bool,
     /// The cluster-wide steps that have succeeded since the last undo action.
     reached: BTreeSet<String>,
     pub(super) has_approval: bool,
@@ -93,7 +93,7 @@ impl Runs {
     }
 
     pub(super) fn has_changes(&self) -> bool {
-        self.undoable > 0 || self.has_removal
+        self.undoable > 0 || self.has_permanent_change
     }
 
     /// Whether they have changed something for the same work as `new`, and have not reached the `last` step.
@@ -201,7 +201,7 @@ pub(super) fn read_runs(run_logs: &dyn RunLogs, cluster: &Cluster) -> Result<Vec
         keep_etcd_data(&mut lines, &runs.backup_dir);
         undoable.add(&lines);
         runs.undoable = undoable.steps.len();
-        runs.has_removal = undoable.has_removal;
+        runs.has_permanent_change = undoable.has_permanent_change();
         for line in &lines {
             runs.add(line);
         }

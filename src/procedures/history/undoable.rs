@@ -21,13 +21,22 @@ pub fn begun(lines: &[Line]) -> Vec<Begun> {
 pub(super) struct Undoable {
     /// Oldest first.
     pub steps: Vec<Begun>,
-    pub has_removal: bool,
+    has_removal: bool,
+    /// Whether the API has been ready on restored data. The later steps of a restore cannot be rolled back either,
+    /// because they adapt that data and its clients to the current masters.
+    serves_restored_data: bool,
     can_stop_api: bool,
 }
 
 impl Undoable {
     pub fn add(&mut self, lines: &[Line]) {
-        let removal = self.last_removal(lines);
+        self.follow_restore(lines);
+        if self.serves_restored_data {
+            self.steps.clear();
+            return;
+        }
+        // An undo cannot go back further than a removal, because the older files name a master that is gone.
+        let removal = lines.iter().rposition(is_removal);
         if removal.is_some() {
             self.has_removal = true;
             self.steps.clear();
@@ -39,39 +48,39 @@ impl Undoable {
         }
     }
 
+    /// Whether the runs have made a change that no undo reverses.
+    pub fn has_permanent_change(&self) -> bool {
+        self.has_removal || self.serves_restored_data
+    }
+
     /// Returns the steps, latest first.
     pub fn into_steps(mut self) -> Vec<Begun> {
         self.steps.reverse();
         self.steps
     }
 
-    /// The line at which the removal of a member began, or at which the API became ready on restored data. An undo cannot go back
-    /// further, because the older files name a master that is gone.
-    fn last_removal(&mut self, lines: &[Line]) -> Option<usize> {
+    fn follow_restore(&mut self, lines: &[Line]) {
         let starts_api = |step: &str| kind_of(step) == restore::start::API.kind;
-        let mut last = None;
-        for (at, line) in lines.iter().enumerate() {
-            let is_final = match &line.record {
+        for line in lines {
+            match &line.record {
                 // In the run logs of 36ba000f, this step has no undo.
-                Record::Intent { step, undo, .. } if starts_api(step) => {
-                    self.can_stop_api = !undo.is_empty();
-                    false
+                Record::Intent { step, undo, .. } if starts_api(step) => self.can_stop_api = !undo.is_empty(),
+                Record::ActionIntent { step, .. } if starts_api(step) => {
+                    self.serves_restored_data |= !self.can_stop_api;
                 }
-                Record::ActionIntent { step, .. } if starts_api(step) => !self.can_stop_api,
-                Record::ActionIntent { step, .. } => {
-                    [etcd::remove::ABOUT.kind, host::retire::ABOUT.kind].contains(&kind_of(step))
+                Record::Outcome { step, error: None, .. } | Record::Found { step, .. } if starts_api(step) => {
+                    self.serves_restored_data = true;
                 }
-                Record::Outcome { step, error: None, .. } | Record::Found { step, .. } => {
-                    starts_api(step) && self.can_stop_api
-                }
-                _ => false,
-            };
-            if is_final {
-                last = Some(at);
+                _ => {}
             }
         }
-        last
     }
+}
+
+/// Whether the removal of a member begins at this line.
+fn is_removal(line: &Line) -> bool {
+    let Record::ActionIntent { step, .. } = &line.record else { return false };
+    [etcd::remove::ABOUT.kind, host::retire::ABOUT.kind].contains(&kind_of(step))
 }
 
 fn kind_of(step: &str) -> &str {
