@@ -87,6 +87,15 @@ pub fn allow_rejoining(world: &mut World) {
     }
 }
 
+/// Copies the apiserver's certificate and key to the directory in which a hand-built cluster issues certificates.
+pub fn update_issuing_directory(world: &mut World, name: &HostName) {
+    let Some(host) = running(world, name) else { return };
+    for file in ["apiserver.pem", "apiserver-key.pem"] {
+        let in_use = host.files.read(&Path::new("/etc/kubernetes/pki").join(file)).unwrap();
+        rewrite(host, &Path::new("/opt/kubernetes/pki").join(file), in_use.to_vec());
+    }
+}
+
 /// Adds a flag such as `--v=4` to the manifest of the apiserver or of etcd, in YAML or JSON. kubelet restarts the pod.
 pub fn edit_manifest(world: &mut World, name: &HostName, program: &str, flag: &str) {
     let Some(host) = running(world, name) else { return };

@@ -42,11 +42,26 @@ pub fn current(world: &World) -> &Cluster {
     all.max_by_key(|etcd| etcd.store.revision).unwrap()
 }
 
+fn uses_only_own_host(process: &Process) -> bool {
+    process.api.as_ref().is_some_and(|api| api.etcd.iter().all(|server| server.ip().is_loopback()))
+}
+
 /// Whether it is an apiserver that uses only its own host, which has no etcd: an undo of kubeadm's join has ended halfway.
 fn is_cut_off(world: &World, process: &Process) -> bool {
     let manifests = world.hosts[&process.host].files.children("/etc/kubernetes/manifests".as_ref());
-    process.api.as_ref().is_some_and(|api| api.etcd.iter().all(|server| server.ip().is_loopback()))
-        && manifests.iter().all(|path| !path.to_string_lossy().contains("etcd"))
+    uses_only_own_host(process) && manifests.iter().all(|path| !path.to_string_lossy().contains("etcd"))
+}
+
+/// The hosts whose apiservers a restore cannot know about, because the cluster file omits them, and no member list may
+/// have them. Such a host has either lost its data, or was removed while it was down. `docs/restore.md` states this limit.
+pub fn forgotten(world: &World, file: &banister::cluster::Cluster) -> BTreeSet<HostName> {
+    let has_no_member = |process: &&Process| match disk::stored_in(&world.hosts[&process.host], DATA.as_ref()) {
+        Some(ids) => world.etcd.clusters.get(&ids.cluster).is_some_and(|etcd| !etcd.members.contains_key(&ids.member)),
+        None => uses_only_own_host(process),
+    };
+    let apiservers = world.kube.processes.iter().filter(|process| process.is_apiserver());
+    let omitted = apiservers.filter(|process| file.node(&process.host).is_none());
+    omitted.filter(has_no_member).map(|process| process.host.clone()).collect()
 }
 
 /// A database or a snapshot, wherever it is on its host.
@@ -64,6 +79,7 @@ struct Place {
 
 pub struct Referee {
     may_end_quorum: bool,
+    forgotten: BTreeSet<HostName>,
     copies: BTreeMap<Copy, Place>,
     in_place: BTreeSet<u64>,
     with_quorum: BTreeSet<u64>,
@@ -89,11 +105,16 @@ impl Referee {
         };
         Self {
             may_end_quorum,
+            forgotten: BTreeSet::new(),
             copies: world.hosts.values().flat_map(|host| copies(world, host)).collect(),
             in_place: world.hosts.values().filter_map(in_place).collect(),
             with_quorum: used().filter(has_quorum).map(|etcd| etcd.id).collect(),
             revisions: used().map(|etcd| (etcd.id, etcd.store.revision)).collect(),
         }
+    }
+
+    pub fn with_forgotten(self, forgotten: BTreeSet<HostName>) -> Self {
+        Self { forgotten, ..self }
     }
 
     /// The database of a member is a placeholder, which the simulator can fill in after it was moved aside.
@@ -104,13 +125,15 @@ impl Referee {
 
     /// What has gone wrong since the last look.
     pub fn look(&mut self, world: &World) -> Option<String> {
-        let before = std::mem::replace(self, Self::of(world, self.may_end_quorum));
+        let now = Self::of(world, self.may_end_quorum).with_forgotten(self.forgotten.clone());
+        let before = std::mem::replace(self, now);
         // Without learners, a new voter takes the quorum until it starts.
         let has_stopped = |id: &&u64| world.etcd.clusters[*id].voters().all(|voter| !voter.name.is_empty());
         let apiserver = world
             .kube
             .processes
             .iter()
+            .filter(|process| !self.forgotten.contains(&process.host))
             .find(|process| process.is_apiserver() && process.exists() && !is_cut_off(world, process));
         // An etcd that has started empty was not restored.
         let was_restored = |id: &u64| world.kube.stores.get(id).is_some_and(|objects| objects.restored.is_some());
@@ -140,6 +163,10 @@ impl Referee {
 
 /// Why the cluster does not work after a restore.
 pub fn flaw(world: &World) -> Option<String> {
+    flaw_with_forgotten(world, &BTreeSet::new())
+}
+
+pub fn flaw_with_forgotten(world: &World, forgotten: &BTreeSet<HostName>) -> Option<String> {
     let etcd = current(world);
     for member in etcd.members.values() {
         let works = !member.learner && etcd.leader_seen_by(member.id) != 0;
@@ -164,7 +191,7 @@ pub fn flaw(world: &World) -> Option<String> {
         .kube
         .processes
         .iter()
-        .filter(|one| !is_cut_off(world, one))
+        .filter(|one| !is_cut_off(world, one) && !forgotten.contains(&one.host))
         .filter_map(|one| Some((&one.host, one.api.as_ref()?)));
     let (host, _) = apiservers.find(|(host, api)| api.etcd(world, host) != Some(etcd.id))?;
     Some(format!("the apiserver on {host} does not serve the restored data"))

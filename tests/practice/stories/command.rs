@@ -44,7 +44,7 @@ use super::{
     judge::{self, Broken, Vitals, Wrong},
 };
 use crate::practice::others;
-use crate::practice::restore::referee::Referee;
+use crate::practice::restore::referee::{Referee, forgotten};
 
 /// No command takes so long, even if several waits time out.
 const ENDLESS: Duration = Duration::from_hours(3);
@@ -131,7 +131,8 @@ impl Attendant {
             acting: None,
             kinds: Vec::new(),
             vitals: practice.with(|world| Vitals::of(world)),
-            referee: practice.with(|world| Referee::of(world, may_end_quorum)),
+            referee: practice
+                .with(|world| Referee::of(world, may_end_quorum).with_forgotten(forgotten(world, &session.cluster))),
             operations: 0,
             has_changed: false,
             outage_was_announced: false,

@@ -124,6 +124,9 @@ pub enum End {
 pub enum Change {
     /// On one master, or on all.
     CertsRenew(Option<Master>),
+    /// The issuing directory of a hand-built master gets the certificate and key that its apiserver uses. No random story
+    /// has this change; it is what a blocker recommends.
+    UpdatesIssuingDirectory(Master),
     Reset(Master),
     Join(Master),
     EditApiserver(Master),
@@ -250,6 +253,7 @@ impl fmt::Display for Change {
         match self {
             Self::CertsRenew(Some(master)) => write!(f, "kubeadm certs renew on {master}"),
             Self::CertsRenew(None) => write!(f, "kubeadm certs renew on all masters"),
+            Self::UpdatesIssuingDirectory(master) => write!(f, "the issuing directory on {master} is updated"),
             Self::Reset(master) => write!(f, "kubeadm reset on {master}"),
             Self::Join(master) => write!(f, "kubeadm join on {master}"),
             Self::EditApiserver(master) => write!(f, "the apiserver's manifest on {master} is edited"),

@@ -368,6 +368,20 @@ fn a_backup_finds_etcdctl_in_a_pod_without_a_manifest() {
     assert!(played.wrong.is_none() && played.commands[&21].ended.ending != Ending::Failed, "{played}");
 }
 
+/// In the first story, a master has joined after the backup. In the second, a removed master has started again.
+#[test]
+fn a_restore_finishes_beside_a_master_that_neither_the_cluster_file_nor_the_data_lists() {
+    for seed in [2116, 4419] {
+        let played = play(&generate::story(seed));
+        assert!(played.wrong.is_none() && played.has_restored(), "{played}");
+    }
+}
+
+#[test]
+fn an_expired_leftover_of_a_join_does_not_block_the_cluster_file() {
+    assert_harmless(&[3273]);
+}
+
 #[test]
 #[ignore = "long: 5,000 stories"]
 fn many_stories() {

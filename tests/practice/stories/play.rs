@@ -111,6 +111,8 @@ struct Site {
     known_to: BTreeSet<JumpHost>,
     /// The jump host that has just renewed certificates or added masters, if nothing has happened since.
     can_undo: Option<JumpHost>,
+    /// The jump hosts whose unfinished addition may include a master that someone has since joined with kubeadm.
+    overtaken: BTreeSet<JumpHost>,
     /// Whether someone has run `kubeadm certs renew`.
     was_renewed_by_hand: bool,
     /// Whether etcd has neither lost its data nor been restored, so that retention has no reason to keep more backups.
@@ -136,6 +138,7 @@ impl Stage {
                 founders,
                 known_to: BTreeSet::new(),
                 can_undo: None,
+                overtaken: BTreeSet::new(),
                 was_renewed_by_hand: false,
                 has_one_history: true,
             };
@@ -230,6 +233,7 @@ impl Site {
         });
         let etcd_id = || self.practice.with(|world| referee::current(world).id);
         let etcd_before = etcd_id();
+        let forgotten = self.practice.with(|world| referee::forgotten(world, &session.cluster));
         let (attendant, ended) =
             Attendant::attend(&self.practice, session, command, snapshot(&command.verb, backups)).await;
         self.rest().await;
@@ -240,6 +244,9 @@ impl Site {
         let told = Told { ended, has_changed: attendant.has_changed(), must_succeed, has_restored };
         self.has_one_history &= !has_restored;
         self.can_undo = (must_succeed && self.has_undo(command, &told, &attendant)).then_some(command.from);
+        if matches!(command.verb, Verb::Apply(_)) && told.ended.ending == Ending::Done && told.has_changed {
+            self.overtaken.remove(&command.from);
+        }
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
         let worse = health.worse(&now, &self.left(&command.verb, &attendant));
@@ -261,7 +268,8 @@ impl Site {
             } else if is_done && !self.practice.with(|world| encryption::secrets_are_readable(world)) {
                 wrong(Broken::BadRestore, "an apiserver cannot decrypt the restored Secrets".into())
             } else if is_done {
-                self.practice.with(|world| referee::flaw(world)).and_then(|flaw| wrong(Broken::BadRestore, flaw))
+                let flaw = |world: &mut World| referee::flaw_with_forgotten(world, &forgotten);
+                self.practice.with(flaw).and_then(|flaw| wrong(Broken::BadRestore, flaw))
             } else if told.ended.ending == Ending::Failed && attendant.has_begun_to_restore() {
                 wrong(Broken::BadRestore, "it has started, but could not finish".into())
             } else {
@@ -294,6 +302,8 @@ impl Site {
             {
                 false
             }
+            // `undo` never removes a member that it has not added.
+            Verb::Apply(_) if self.overtaken.contains(&command.from) => false,
             Verb::Apply(_) => self.file.masters.values().all(|listed| *listed == Listed::Stays),
             Verb::Renew(_) => true,
             _ => false,
@@ -355,6 +365,7 @@ impl Site {
         }
         self.practice.with(|world| match change {
             Change::CertsRenew(master) => others::kubeadm_certs_renew(world, &master.unwrap().name()),
+            Change::UpdatesIssuingDirectory(master) => others::update_issuing_directory(world, &master.name()),
             // Without its last member, there is no cluster left to tell a story about.
             Change::Reset(master) if judge::members(world) == BTreeSet::from([master.name()]) => {}
             Change::Reset(master) => others::kubeadm_reset(world, &master.name()),
@@ -364,7 +375,9 @@ impl Site {
                 if others::join_by_hand(world, &master.name()) {
                     encryption::share_with(world, &master.name());
                     others::balance(world, &master.name(), true);
-                    self.file.masters.insert(master, Listed::Stays);
+                    if self.file.masters.insert(master, Listed::Stays) == Some(Listed::Stays) {
+                        self.overtaken.extend(&self.known_to);
+                    }
                 }
             }
             Change::EditApiserver(master) => others::edit_manifest(world, &master.name(), "kube-apiserver", "--v=4"),

@@ -1,10 +1,14 @@
 //! Stories that end in a justified refusal, continued by an operator who follows its advice.
 
-use banister::engine::{confirm::Choice, questions::Style};
+use banister::{
+    engine::{confirm::Choice, questions::Style},
+    inspect::restore::Overwrite,
+    procedures::Restore,
+};
 
 use super::{
     command::Ending,
-    events::{Change, Command, Edit, End, Event, JumpHost, Master, Transition, Verb, Which},
+    events::{Change, Command, Edit, End, Event, JumpHost, Master, Source, Transition, Verb, Which},
     generate,
     play::play,
 };
@@ -42,6 +46,49 @@ fn a_master_that_returns_after_a_restore_with_expired_certificates_is_wiped_and_
     let reset = |master| Event::Change(Which::First, Change::Reset(Master(master)));
     let advice = [reset(2), reset(4), run(Verb::Apply(vec![Edit::Remove(Master(3))]))];
     assert_advice_works(1463, 19, "master02: the certificate", &advice);
+}
+
+#[test]
+fn a_master_whose_addition_was_finished_with_kubeadm_is_removed_instead_of_rolled_back() {
+    let removal = run(Verb::Apply(vec![Edit::Remove(Master(2)), Edit::Remove(Master(3))]));
+    assert_advice_works(2797, 5, "nothing was rolled back: master02 is a voter", &[removal]);
+}
+
+/// The first master has a new key, and becomes the source of the addition when its removal is abandoned.
+#[test]
+fn an_unfinished_addition_continues_once_the_issuing_directory_has_the_key_in_use() {
+    let update = Event::Change(Which::First, Change::UpdatesIssuingDirectory(Master(1)));
+    let reason = "master01: /opt/kubernetes/pki/apiserver.pem does not match the key in use";
+    assert_advice_works(4319, 19, reason, &[update, run(Verb::Apply(Vec::new()))]);
+}
+
+#[test]
+fn a_new_master_whose_certificates_have_expired_since_a_stopped_join_is_reset_and_added() {
+    for (seed, refused, new) in [(4443, 19, Master(4)), (4482, 10, Master(3))] {
+        let advice = [Event::Change(Which::First, Change::Reset(new)), run(Verb::Apply(Vec::new()))];
+        assert_advice_works(seed, refused, &format!("{new}: the certificate in /etc/kubernetes/"), &advice);
+    }
+}
+
+/// The snapshot is older than a renewal, so the restore updates Calico's Secret after the API has started. A rollback of
+/// that step would give Calico an outdated certificate.
+#[test]
+fn the_steps_after_the_start_of_a_restored_api_are_not_rolled_back_from_any_jump_host() {
+    let restore = command(Verb::Restore { overwrite: Overwrite::Never, source: Source::Unnamed });
+    for first in [JumpHost::A, JumpHost::B] {
+        let until_api = Command { from: first, end: End::AfterPhase(Restore::PHASES[2]), ..restore.clone() };
+        let mut story = generate::story(4419);
+        story.events.truncate(16);
+        story.events.extend([until_api, restore.clone()].map(|command| Event::Command(Which::First, command)));
+        story.events.push(run(Verb::Undo));
+        let played = play(&story);
+        let [rest, undo] = [17, 18].map(|index| &played.commands[&index]);
+        assert!(played.wrong.is_none() && rest.ended.ending == Ending::Done && rest.has_changed, "{played}");
+        assert!(
+            undo.ended.why.starts_with("the API has started on the restored data") && !undo.has_changed,
+            "{played}"
+        );
+    }
 }
 
 #[test]

@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 
 use banister::{
-    cluster::HostName,
+    cluster::{HostName, backup_name},
     inspect::restore::Overwrite,
+    pki::CertInfo,
     practice::{files::sha256, host::Host, tls, world::World},
 };
 
@@ -63,7 +64,10 @@ impl Situation<'_> {
     /// Whether a member stays, each new master is an empty host, and etcd keeps quorum if it has to restart.
     fn is_valid_change(&self, members: &BTreeSet<HostName>) -> bool {
         let staying = self.listed(Listed::Stays);
-        let is_empty = |host| self.world.hosts[host].files.children(referee::DATA.as_ref()).is_empty();
+        let is_empty = |host| {
+            let host = &self.world.hosts[host];
+            host.files.children(referee::DATA.as_ref()).is_empty() && !has_expired_leftovers(host)
+        };
         let can_restart =
             !self.file.settings.contains(&Edit::RestartEtcd) || staying.intersection(members).count() >= 3;
         let can_add = !self.file.lacks_node_names() && !self.world.hosts.values().any(has_stale_copy);
@@ -71,10 +75,21 @@ impl Situation<'_> {
             && !self.file.removes_endpoint()
             && !self.removes_last_master_in_dns(members)
             && self.ca_keys(members.iter()) == self.ca_keys(staying.intersection(members))
-            && (can_add || staying.is_subset(members))
+            && (can_add || !self.has_addition(members))
             && self.lists_all(members)
             && !staying.is_disjoint(members)
             && staying.difference(members).all(is_empty)
+    }
+
+    /// Whether a master has yet to join, or has joined in an addition that is not complete.
+    fn has_addition(&self, members: &BTreeSet<HostName>) -> bool {
+        let dirs = self.world.hosts.values().flat_map(|host| host.files.children("/root/backup".as_ref()));
+        let names = dirs.filter_map(|dir| Some(dir.file_name()?.to_str()?.to_owned())).collect();
+        let is_unfinished = |host: &HostName| {
+            backup_name::latest(&names, host)
+                .is_some_and(|(name, is_complete)| name.procedure == backup_name::ADD && !is_complete)
+        };
+        self.listed(Listed::Stays).iter().any(|host| !members.contains(host) || is_unfinished(host))
     }
 
     /// Whether the endpoint's name lists no member that stays. An abandoned removal can have taken the others out.
@@ -119,6 +134,12 @@ fn has_stale_copy(host: &Host) -> bool {
     let Ok(copy) = host.files.read("/opt/kubernetes/pki/apiserver.pem".as_ref()) else { return false };
     let mut in_use = others::pairs(host).into_iter().filter(|pair| pair.cert_path.ends_with("apiserver.pem"));
     in_use.any(|pair| tls::fits(&copy, &pair.key).is_err())
+}
+
+/// Whether a stopped join has left certificates that kubeadm would reuse, although they have expired.
+fn has_expired_leftovers(host: &Host) -> bool {
+    let mut of_kubeadm = others::pairs(host).into_iter().filter(|pair| pair.cert_path.ends_with("pki/apiserver.crt"));
+    of_kubeadm.any(|pair| CertInfo::from_pem(&pair.cert).is_ok_and(|cert| !cert.valid_at(host.epoch_ms() / 1000)))
 }
 
 fn has_unfinished_transition(host: &Host) -> bool {
