@@ -1,6 +1,10 @@
 //! etcd's API: the program's own calls, and those below them, with etcd's words for what it refuses.
 
-use std::{fmt::Write as _, net::IpAddr, time::Duration};
+use std::{
+    fmt::Write as _,
+    net::IpAddr,
+    time::{Duration, Instant},
+};
 
 use banister::{
     cluster::HostName,
@@ -387,6 +391,9 @@ async fn kubernetes_without_space(twin: &mut Twin) {
     .await;
 }
 
+/// etcd refuses a new member until every voter has been connected for this long.
+const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
+
 /// A member's etcd is stopped, and started again.
 async fn member_down(twin: &mut Twin, with_learners: bool) {
     let add = move |side: Side, learner: bool| async move {
@@ -398,10 +405,9 @@ async fn member_down(twin: &mut Twin, with_learners: bool) {
     };
     let unit = |verb| Do::Systemctl { verb, unit: "etcd".into() };
     twin.op("etcd is stopped", "master03", unit(UnitVerb::Stop)).await;
-    twin.both(
-        "members, one of them down",
-        |side| async move { until(|t| !t.contains("ok(3)"), || members(&side)).await },
-    )
+    twin.both("members, one of them down", |side| async move {
+        until(|t| t.contains("healthy: 2"), || members(&side)).await
+    })
     .await;
     for (case, learner) in [("a learner", true), ("a voter", false)] {
         twin.both(&format!("{case} while a member is down"), |side| add(side, learner)).await;
@@ -416,14 +422,15 @@ async fn member_down(twin: &mut Twin, with_learners: bool) {
         said(side.etcd.remove(id).await, |()| "removed".into())
     })
     .await;
-    twin.op("etcd is started", "master03", unit(UnitVerb::Start)).await;
-    twin.both("it is back", |side| async move {
-        let back = || async { side.etcd.look().await.map_or_else(|e| e.to_string(), |m| format!("{:?}", m.voters())) };
-        until(|t| t.contains("healthy: 3"), back).await
+    // Each side counts from its own start. A slow machine can only lengthen the time until etcd accepts the member.
+    twin.both("a learner once it has been back for a while", |side| async move {
+        let began = Instant::now();
+        let started = side.run("master03", unit(UnitVerb::Start), None, &[]).await;
+        let voters = || async { said(side.etcd.look().await, |seen| format!("{:?}", seen.voters())) };
+        let back = until(|t| t.contains("healthy: 3"), voters).await;
+        let added = until(|t| !t.contains("unhealthy cluster"), || add(side.clone(), true)).await;
+        format!("{started}\n{back}\n{added}\nwaited for etcd's health interval: {}", began.elapsed() >= HEALTH_INTERVAL)
     })
     .await;
-    twin.both("a learner right after that", |side| add(side, true)).await;
-    tokio::time::sleep(Duration::from_secs(6)).await;
-    twin.both("a learner once it has been back for a while", |side| add(side, true)).await;
     removed(twin, NOBODY).await;
 }
