@@ -20,6 +20,16 @@ print_log() {
   echo
 }
 
+# If the runtime cannot read a log, for example because kubelet has deleted it, its own error would look like a crash of
+# the container. Such a log is reported as empty.
+print_log_from() {
+  log=$({ "$1" logs "$2" 2>&1 || printf '\nbanister-unreadable\n'; } | print_log)
+  case $log in
+    *'|banister-unreadable') echo log ;;
+    *) printf '%s\n' "$log" ;;
+  esac
+}
+
 running=
 for file in /var/log/containers/"$pod"-*_"$namespace"_"$container"-*.log; do
   id=${file%.log}
@@ -46,7 +56,7 @@ if [ -n "$files" ]; then
   printf '%s\n' "$files" | while IFS= read -r file; do print_log <"$file"; done
 else
   for id in $latest; do
-    if ask_crictl inspect "$id" >/dev/null; then ask_crictl logs "$id"; else ask_docker logs "$id"; fi 2>&1 | print_log
+    if ask_crictl inspect "$id" >/dev/null; then print_log_from ask_crictl "$id"; else print_log_from ask_docker "$id"; fi
   done
 fi
 exit 0

@@ -104,4 +104,23 @@ mod tests {
         let logs = vec!["last\n".to_owned()];
         assert_eq!(read(&place, false), PodLog { is_running: false, is_out_of_memory: true, logs });
     }
+
+    #[test]
+    fn an_error_of_the_runtime_is_not_the_log_of_a_container() {
+        for (runtime, error) in [
+            ("crictl", r#"time="2027-01-04T10:39:25Z" level=fatal msg="failed to try resolving symlinks in path""#),
+            ("docker", "Error: No such container: new"),
+        ] {
+            let place = host();
+            let answers = format!(
+                r#"case "$*" in
+                    "ps -q -a"*) echo new; echo old ;;
+                    "logs new") echo '{error}' >&2; exit 1 ;;
+                    "logs old") echo 'panic: no' >&2 ;;
+                esac"#
+            );
+            place.program(runtime, &answers);
+            assert_eq!(read(&place, true).logs, ["", "panic: no\n"], "{runtime}");
+        }
+    }
 }
