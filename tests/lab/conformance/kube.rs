@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::{
     norm::Norm,
-    twin::{Side, Twin},
+    twin::{Side, Twin, until},
 };
 
 const SECRETS: &str = "/api/v1/namespaces/kube-system/secrets";
@@ -66,8 +66,13 @@ async fn sent(side: &Side, method: Method, path: &str, body: Option<&str>) -> St
     }
 }
 
+/// The cases of etcd have blocked writes and stopped a member, so the control plane can still be recovering.
 async fn health(twin: &mut Twin) {
-    twin.both("ready", |side| async move { said(side.kube().ready().await, ok) }).await;
+    twin.both(
+        "ready",
+        |side| async move { until(|t| t == "ok", || async { said(side.kube().ready().await, ok) }).await },
+    )
+    .await;
     twin.both("the version", |side| async move {
         said(side.kube().get("/version").await, |v| {
             ["major", "minor", "gitVersion", "platform"].map(|k| v[k].to_string()).join(" ").replace("linux/amd64", "")
@@ -75,17 +80,13 @@ async fn health(twin: &mut Twin) {
     })
     .await;
     for path in ["/livez", "/readyz", "/api", "/apis", "/api/v1"] {
-        twin.both(path, |side| async move { sent(&side, Method::GET, path, None).await }).await;
-    }
-    twin.both("the apiservers", |side| async move {
-        said(side.kube().get("/api/v1/namespaces/default/endpoints/kubernetes").await, |v| {
-            let mut ips: Vec<_> =
-                v["subsets"][0]["addresses"].as_array().into_iter().flatten().map(|a| a["ip"].to_string()).collect();
-            ips.sort();
-            format!("{ips:?} {}", v["subsets"][0]["ports"])
+        twin.both(path, |side| async move {
+            until(|t| t.starts_with("200"), || sent(&side, Method::GET, path, None)).await
         })
-    })
-    .await;
+        .await;
+    }
+    // An apiserver whose lease has expired in the meantime is missing until its next renewal, for up to ten seconds.
+    twin.both("the apiservers", |side| async move { until(|t| t.starts_with("3 "), || apiservers(&side)).await }).await;
     for name in ["kube-scheduler", "kube-controller-manager", "no-such"] {
         twin.both(&format!("the lease of {name}"), |side| async move {
             let path = format!("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/{name}");
@@ -97,6 +98,16 @@ async fn health(twin: &mut Twin) {
         })
         .await;
     }
+}
+
+/// The number of apiservers behind the `kubernetes` Service, with their addresses and ports.
+async fn apiservers(side: &Side) -> String {
+    said(side.kube().get("/api/v1/namespaces/default/endpoints/kubernetes").await, |v| {
+        let mut ips: Vec<_> =
+            v["subsets"][0]["addresses"].as_array().into_iter().flatten().map(|a| a["ip"].to_string()).collect();
+        ips.sort();
+        format!("{} {ips:?} {}", ips.len(), v["subsets"][0]["ports"])
+    })
 }
 
 fn told(node: &Node) -> String {
@@ -127,7 +138,7 @@ async fn nodes(twin: &mut Twin) {
                     || async { said(side.kube().node(NODE).await, |n| n.as_ref().map(told).unwrap_or_default()) };
                 let rest =
                     |t: &str| t.contains("unschedulable: true") == t.contains("node.kubernetes.io/unschedulable");
-                format!("{merged}\n{}", super::twin::until(rest, seen).await)
+                format!("{merged}\n{}", until(rest, seen).await)
             }
         })
         .await;
@@ -315,7 +326,7 @@ async fn calico(twin: &mut Twin) {
             })
         };
         let rest = |t: &str| t.lines().count() == 9 && t.lines().all(|l| l.ends_with(" ready true Running"));
-        super::twin::until(rest, told).await
+        until(rest, told).await
     })
     .await;
     twin.both("the log of no pod", |side| async move {
@@ -341,7 +352,7 @@ async fn calico(twin: &mut Twin) {
             let told = now.iter().map(|p| format!("{} new {} ready {}", now.len(), p.uid != old.uid, p.ready));
             told.collect::<Vec<_>>().join("\n")
         };
-        format!("{deleted} {again} {}", super::twin::until(|t| t == "1 new true ready true", fresh).await)
+        format!("{deleted} {again} {}", until(|t| t == "1 new true ready true", fresh).await)
     })
     .await;
 }
