@@ -66,7 +66,7 @@ async fn sent(side: &Side, method: Method, path: &str, body: Option<&str>) -> St
     }
 }
 
-/// The cases of etcd have blocked writes and stopped a member, so the control plane can still be recovering.
+/// The etcd cases have blocked writes and stopped a member, so the control plane can still be recovering.
 async fn health(twin: &mut Twin) {
     twin.both(
         "ready",
