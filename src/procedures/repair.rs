@@ -15,7 +15,7 @@ use crate::{
     actions::recovery::Outcome,
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{About, Phase},
-    guard::{Cas, Mandate},
+    guard::{Cas, Identity, Mandate},
     inspect::{
         Checked, Code, Finding, Severity,
         repair::{Agenda, Attempt, NewFile, Service, Stage, Tried, may_pass, problems},
@@ -47,6 +47,9 @@ pub struct Repair {
     may_settle: bool,
     /// The procedure that the one of the previous round has asked for.
     pending: Option<Box<Goal>>,
+    /// The restarts that an interrupted repair can have left. The first round finds them, because the files that later
+    /// rounds write are newer than their readers too.
+    inherited: Option<Tried>,
 }
 
 /// The steps of one round.
@@ -61,8 +64,8 @@ enum Round {
     Wait {
         is_impatient: bool,
     },
-    /// The check has found no problem. Holds the restarts that are due if the last repair was interrupted.
-    Done(Vec<Service>),
+    /// The check has found no problem.
+    Done,
 }
 
 impl Decision for Round {
@@ -98,10 +101,7 @@ impl Decision for Round {
             &Self::Wait { is_impatient } => {
                 steps.phase(VERIFY).on_cluster(verify::Verify { outcome: Outcome::default(), is_impatient });
             }
-            Self::Done(restarts) => {
-                if !steps.earlier.is_empty() {
-                    kick(cx, restarts, steps);
-                }
+            Self::Done => {
                 steps.phase(VERIFY).on_cluster(verify::Verify {
                     outcome: Arc::new(tr!("the check found that the cluster works").into()),
                     is_impatient: false,
@@ -165,12 +165,34 @@ impl Repair {
         (!self.completed.is_empty()).then(|| tr!("completed stages of this repair: {stages}", stages))
     }
 
+    /// Whether the last run was a repair that changed something and then ended early.
+    async fn follows_interruption(&self, checked: &Checked, remote: &Reader, workplace: &Workplace) -> bool {
+        let cluster = Arc::new(self.cluster(&checked.cluster));
+        let identity = Identity::of_run(&checked.cluster, &checked.observed, remote, &Mandate::default()).await;
+        // If a run log is unreadable, the preparation of the run fails and says why.
+        let Ok(history) = History::read(&*workplace.run_logs, &cluster, &identity, remote).await else { return false };
+        self.continues(&history, &self.backup_name(&cluster, workplace.now())).is_some_and(Runs::has_changes)
+    }
+
+    async fn inherited_restarts(&self, checked: &Checked, remote: &Reader, workplace: &Workplace) -> Tried {
+        if let Some(known) = &self.inherited {
+            return known.clone();
+        }
+        let outdated = Agenda::outdated_processes(checked);
+        let are_due = !outdated.is_empty() && Box::pin(self.follows_interruption(checked, remote, workplace)).await;
+        if are_due { outdated } else { Tried::new() }
+    }
+
     async fn round(&self, checked: &mut Checked, workplace: &Workplace) -> Examination {
         let remote = Reader::new(workplace.remote.clone());
-        let mut next = Self { may_settle: true, pending: None, ..self.clone() };
-        let agenda =
-            Agenda::read(checked, &remote, &workplace.backups, self.request.identity.as_deref(), &self.tried).await;
+        let inherited = self.inherited_restarts(checked, &remote, workplace).await;
         let left: Vec<_> = problems(checked).into_iter().cloned().collect();
+        let agenda = if left.is_empty() {
+            Agenda::of_restarts(checked, &(&inherited - &self.tried))
+        } else {
+            Agenda::read(checked, &remote, &workplace.backups, self.request.identity.as_deref(), &self.tried).await
+        };
+        let mut next = Self { may_settle: true, pending: None, inherited: Some(inherited), ..self.clone() };
         checked.assume_etcd_access(&remote);
         let mut examination = match (&self.pending, agenda.0.first()) {
             (Some(goal), _) => delegate((**goal).clone(), checked, workplace).await,
@@ -198,7 +220,7 @@ impl Repair {
             (_, None) if left.is_empty() => {
                 block_on(checked, &[]);
                 let conclusion = (!self.completed.is_empty()).then(|| tr!("the repair is complete"));
-                return Examination { conclusion, ..Round::Done(Agenda::unfinished_restarts(checked)).into() };
+                return Examination { conclusion, ..Round::Done.into() };
             }
             (_, None) => {
                 block_on(checked, &left);

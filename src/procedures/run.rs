@@ -92,7 +92,8 @@ pub async fn prepare(
     let mandate = examination.mandate.clone();
     let identity = Identity::of_run(&checked.cluster, &checked.observed, &remote, &mandate).await;
     let history = History::read(&*workplace.run_logs, &cluster, &identity, &remote).await?;
-    let new = examination.backup_name.clone().unwrap_or_else(|| procedure.backup_name(&cluster, workplace.now()));
+    let unused_name = || history.unused(procedure.backup_name(&cluster, workplace.now()));
+    let new = examination.backup_name.clone().unwrap_or_else(unused_name);
     let backup_name = match procedure.continues(&history, &new) {
         Some(runs) => runs.backup_name.clone(),
         None => backup_dir::choose(new, &cluster, &remote).await.to_string(),

@@ -1,5 +1,7 @@
 //! `banister repair`, and the findings that lead to it. `tests/lab/outages` does the same on real hosts.
 
+use std::{collections::BTreeSet, time::Duration};
+
 use banister::{
     engine::event::Outcome,
     inspect::{Code, Finding, Severity},
@@ -8,7 +10,7 @@ use banister::{
     remote::op::Owner,
 };
 
-use super::restore::outage::{Kill, Outage, Told, from, overwriting};
+use super::restore::outage::{Kill, MASTERS, Outage, Told, from, overwriting};
 
 const PKI: &str = "/etc/kubernetes/pki";
 
@@ -36,6 +38,16 @@ fn read(outage: &Outage, host: &str, path: &str) -> Option<String> {
 
 fn write(outage: &Outage, host: &str, path: &str, text: String) {
     outage.desk.host(host, |host| host.files.put(path.as_ref(), text.into(), 0o600, Owner::root()).unwrap());
+}
+
+/// The files that are written from now on are newer than every process.
+fn let_processes_age(outage: &Outage) {
+    for host in MASTERS {
+        outage.desk.host(host, |host| {
+            host.clock_ms += 4_000;
+            host.files.now = host.epoch_ms() / 1000;
+        });
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -110,6 +122,48 @@ async fn the_master_with_its_own_token_key_gets_that_of_the_others_and_an_undo_r
     assert_eq!(read(&outage, "master01", &path), read(&outage, "master02", &path));
     Box::pin(outage.run(Task::whole(Undo))).await.ends(Outcome::Done);
     assert_eq!(read(&outage, "master01", &path), Some(own));
+}
+
+#[tokio::test(start_paused = true)]
+async fn runs_that_start_in_the_same_second_restart_nothing_and_are_undone_separately() {
+    let mut outage = cluster("kubeadm");
+    outage.pause = Duration::from_millis(1);
+    let_processes_age(&outage);
+    let processes = outage.processes();
+    let key = format!("{PKI}/sa.key");
+    let own = rcgen::KeyPair::generate().unwrap().serialize_pem();
+    for host in ["master02", "master03"] {
+        write(&outage, host, &key, own.clone());
+        repair(&mut outage).await.ends(Outcome::Done);
+    }
+    assert_eq!(outage.processes(), processes);
+    Box::pin(outage.run(Task::whole(Undo))).await.ends(Outcome::Done);
+    assert_eq!(read(&outage, "master03", &key), Some(own));
+    assert_eq!(read(&outage, "master02", &key), read(&outage, "master01", &key));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_restarts_of_an_interrupted_repair_follow_its_other_stages_and_precede_the_last_check() {
+    let mut outage = cluster("kubeadm");
+    let_processes_age(&outage);
+    let processes = outage.processes();
+    let (key, kubeconfig) = (format!("{PKI}/sa.key"), "/etc/kubernetes/scheduler.conf");
+    write(&outage, "master02", &key, String::new());
+    write(&outage, "master03", kubeconfig, String::new());
+    outage.kill = Some(Kill::After("write /etc/kubernetes/pki/sa.key"));
+    let killed = repair(&mut outage).await;
+    assert_eq!(read(&outage, "master02", &key), read(&outage, "master01", &key), "{:?}", killed.operations);
+    assert_eq!(read(&outage, "master03", kubeconfig).unwrap(), "", "{:?}", killed.operations);
+
+    let mut round = Box::pin(outage.run(Task::whole(Repair::default()))).await;
+    while let Some(next) = round.ends(Outcome::Done).then.clone() {
+        round = Box::pin(outage.run(Task::whole(next))).await;
+    }
+    round.says("completed stages of this repair: write").says("; restart ");
+    assert_eq!(round.operations, [""; 0], "the last round only checks");
+    let started = outage.processes().into_iter().filter(|process| !processes.contains(process));
+    let hosts: BTreeSet<_> = started.map(|(host, _)| host.to_string()).collect();
+    assert_eq!(hosts, ["master02".to_owned()].into(), "banister knows that the scheduler on master03 needs no restart");
 }
 
 #[tokio::test(start_paused = true)]

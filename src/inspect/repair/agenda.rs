@@ -35,7 +35,7 @@ pub enum Stage {
     Defrag,
     /// Installs a master again that was reset.
     Reinstall,
-    /// Restarts components that do not work, although no cause is known.
+    /// Restarts components that do not work although no cause is known, or that an interrupted repair did not restart.
     Restart(Vec<Service>),
 }
 
@@ -109,9 +109,16 @@ impl Agenda {
             && self.0.iter().any(|stage| matches!(stage, Stage::Restore))
     }
 
-    /// The restarts that an interrupted repair can have left.
-    pub fn unfinished_restarts(checked: &Checked) -> Vec<Service> {
-        services::outdated(checked)
+    /// A restart for each process that is older than a file which it reads only at its start.
+    pub fn outdated_processes(checked: &Checked) -> Tried {
+        services::outdated(checked).map(|(host, program)| Attempt::Restart(host.clone(), program)).collect()
+    }
+
+    /// The agenda of a cluster without problems. It restarts the processes in `due` that are still outdated.
+    pub fn of_restarts(checked: &Checked, due: &Tried) -> Self {
+        let mut restarts = services::reloads(checked);
+        restarts.retain(|one| due.contains(&Attempt::Restart(one.host.clone(), one.program)));
+        Self(Vec::from_iter((!restarts.is_empty()).then_some(Stage::Restart(restarts))))
     }
 
     /// All stages in one sentence.

@@ -6,7 +6,7 @@ use super::{NewFile, members::has_bad_data};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
-        Checked, Code, Finding, HostSeen, Runs, Subject,
+        Checked, Code, Component, Finding, HostSeen, Runs, Subject,
         outage::{Cause, Outage, Part, State},
     },
     remote::{Program, etcd::Member},
@@ -127,14 +127,22 @@ pub(super) fn stuck(checked: &Checked) -> Vec<Service> {
     all
 }
 
-/// The restarts that an interrupted repair can have left: the file is right, but the process predates it.
-pub(super) fn outdated(checked: &Checked) -> Vec<Service> {
+/// The processes that are older than a file which they read only at their start.
+pub(super) fn outdated(checked: &Checked) -> impl Iterator<Item = (&HostName, Program)> {
+    hosts(checked).flat_map(|host| outdated_on(host.seen).map(move |one| (&host.node.name, one.program)))
+}
+
+/// The restarts of those [`outdated`] processes that can start again.
+pub(super) fn reloads(checked: &Checked) -> Vec<Service> {
     let of = |host: Host<'_>| -> Vec<Service> {
-        let running = host.seen.components.running().filter(|one| one.program != Program::Etcd);
-        let outdated = running.filter(|one| host.seen.file_not_loaded(one.program).is_some());
-        outdated.filter_map(|one| host.service(one.program, &one.runs, Kick::Restart, &[])).collect()
+        outdated_on(host.seen).filter_map(|one| host.service(one.program, &one.runs, Kick::Restart, &[])).collect()
     };
     hosts(checked).flat_map(of).collect()
+}
+
+fn outdated_on(seen: &HostSeen) -> impl Iterator<Item = &Component> {
+    let running = seen.components.running().filter(|one| one.program != Program::Etcd);
+    running.filter(|one| seen.file_not_loaded(one.program).is_some())
 }
 
 impl Host<'_> {

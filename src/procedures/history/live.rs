@@ -1,6 +1,6 @@
 //! Tells the runs on the live cluster from those on another one with the same name.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 
@@ -73,6 +73,15 @@ impl History {
             return None;
         }
         self.foreign.iter().rfind(|foreign| foreign.runs.undoable > 0)
+    }
+
+    /// Names have a resolution of one second. A run with the name of a completed one would take over its steps and its
+    /// rollback copies, so it gets the next second that is free.
+    pub(in crate::procedures) fn unused(&self, mut name: BackupName) -> BackupName {
+        while self.with_backup(&name.to_string()).is_some_and(|runs| runs.is_complete) {
+            name.at += Duration::from_secs(1);
+        }
+        name
     }
 
     pub(in crate::procedures) fn with_backup(&self, name: &str) -> Option<&Runs> {

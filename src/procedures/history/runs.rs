@@ -92,7 +92,7 @@ impl Runs {
         Ok(Continued { ledger, earlier: undoable.into_steps() })
     }
 
-    pub(super) fn has_changes(&self) -> bool {
+    pub(in crate::procedures) fn has_changes(&self) -> bool {
         self.undoable > 0 || self.has_permanent_change
     }
 

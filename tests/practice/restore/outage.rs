@@ -88,6 +88,8 @@ pub struct Outage {
     /// For the next command.
     pub kill: Option<Kill>,
     pub has_referee: bool,
+    /// The time between the starts of two runs.
+    pub pause: Duration,
     date: jiff::Timestamp,
 }
 
@@ -144,7 +146,8 @@ impl Outage {
             style: Style::Flags,
             kill: None,
             has_referee: true,
-            date: jiff::Timestamp::now(),
+            pause: Duration::from_secs(1),
+            date: jiff::Timestamp::from_second(jiff::Timestamp::now().as_second()).unwrap(),
         }
     }
 
@@ -216,7 +219,7 @@ impl Outage {
     }
 
     pub fn session(&mut self) -> Session {
-        self.date += Duration::from_secs(1);
+        self.date += self.pause;
         let dir = self.desk.home.path().join(self.machine);
         let home = Home { state: dir.join("state"), data: dir.join("data") };
         Session::simulated(self.file.clone(), self.desk.remote(), home, self.date)
