@@ -49,7 +49,7 @@ fn all_certificates_are_new_and_have_the_same_keys_and_names() {
                 let has_ca = scenario != "etcd-3.4" || !old.issuer.contains("front-proxy");
                 assert_eq!(new.serial != old.serial, has_ca, "{scenario}: {place}");
             }
-            let again = desk.renew(None).await;
+            let again = desk.resume_renewal(None).await;
             assert_eq!(again.done(), Vec::<String>::new(), "{scenario}: {}", again.why);
 
             let back = desk.undo_step().await;

@@ -283,7 +283,7 @@ async fn calicos_own_certificate_is_renewed_once_for_its_own_key() {
         let new = info(&after["etcd-cert"]);
         assert_eq!((&new.subject, &new.key_fingerprint), (&old.subject, &old.key_fingerprint));
         assert_eq!(new.days_left(jiff::Timestamp::now().as_second()), 364);
-        assert_eq!(desk.renew(within).await.done(), Vec::<String>::new());
+        assert_eq!(desk.resume_renewal(within).await.done(), Vec::<String>::new());
         assert_done(&desk.undo_step().await);
         assert!(secret(&desk) == before);
     }

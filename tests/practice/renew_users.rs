@@ -83,7 +83,7 @@ async fn static_pods_that_mount_a_renewed_file_restart_also_after_an_undo() {
     for named in ["master03: kube-system/once-master03", "master02: exporter.service (/etc/kubernetes/admin.conf)"] {
         assert!(results(&ran).contains(named), "{named}: {}", results(&ran));
     }
-    assert_eq!(desk.renew(None).await.done(), Vec::<String>::new());
+    assert_eq!(desk.resume_renewal(None).await.done(), Vec::<String>::new());
 
     let renewed = all();
     assert_done(&desk.undo_step().await);

@@ -266,9 +266,16 @@ impl TestCluster {
         (prepared, steps)
     }
 
-    /// Renews the certificates with fewer days left, or all. Each call has the same backup directory.
+    /// Renews the certificates with fewer days left, or all.
     pub async fn renew(&self, within: Option<u16>) -> Ran {
         self.renew_through(within, RENEWAL_DATE, Phase::WORKERS).await
+    }
+
+    /// Continues the last renewal, as if it had been killed just before it logged its ending.
+    pub async fn resume_renewal(&self, within: Option<u16>) -> Ran {
+        let last = self.paper.lines.lock().unwrap().pop().unwrap();
+        assert!(matches!(last.record, Record::End { .. }), "{last:?}");
+        self.renew(within).await
     }
 
     pub async fn renew_through(&self, within: Option<u16>, date: &str, through: Phase) -> Ran {
