@@ -161,6 +161,30 @@ fn reported_on_three_masters() {
 
 #[test]
 #[ignore = "takes 5 minutes"]
+fn a_killed_repair_restarts_the_apiserver_and_ends_with_a_working_master() {
+    let bench = cluster("--kubeadm", "1");
+    bench.back_up();
+    let apiserver = || bench.lab.on("master01", "pidof kube-apiserver");
+    let before = apiserver();
+    bench.call("master01", &format!("cause empty {PKI}/sa.key"));
+    // The wait for the scheduler keeps the first stage running until the kill arrives.
+    bench.call("master01", "cause move-manifest /etc/kubernetes/manifests/kube-scheduler.yaml");
+    let repair = ["repair", "--no-tui", "--auto-approve=disruptive"];
+    let file = bench.lab.cluster_file();
+    let killed = bench.desk.until(&repair, &file, |line| line.contains("repair.files") && line.contains(": done"));
+    assert_eq!(killed.code, None, "{}", killed.last());
+    assert_eq!(apiserver(), before);
+
+    let ran = bench.desk.run(&repair, &file);
+    say(&ran.said);
+    ran.with_code(0).saying("the repair is complete");
+    assert_ne!(apiserver(), before);
+    assert_eq!(bench.check_with(BINARY), [""; 0]);
+    assert_eq!(bench.judge("master01", Duration::from_secs(12)), "");
+}
+
+#[test]
+#[ignore = "takes 5 minutes"]
 fn the_last_of_three_masters_has_expired_certificates() {
     repair_the_last_master(["expire"]);
 }
