@@ -3,6 +3,7 @@
 mod backup;
 mod batches;
 mod changed_source;
+mod config_files;
 mod defrag;
 mod discover;
 mod drills;

@@ -157,6 +157,10 @@ pub(super) fn settings(content: &[u8]) -> Result<Value, String> {
 
 fn check_settings(content: &[u8]) -> Result<(), String> {
     let document = settings(content)?;
+    // The apiserver still accepts the admission files of these two plugins, which predate `AdmissionConfiguration`.
+    if ["imagePolicy", "podNodeSelectorPluginConfig"].iter().any(|key| document.get(key).is_some()) {
+        return Ok(());
+    }
     let kind = document["kind"].as_str().ok_or_else(|| tr!("it has no `kind`"))?;
     let has_providers =
         |entry: &Value| entry["providers"][0].as_object().is_some_and(|one| one.values().all(Value::is_object));

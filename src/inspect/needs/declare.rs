@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::{Anchor, Channel, Damage, Format, NeededFile, Needs, Pair, content};
+use super::{Anchor, Channel, Damage, Format, NeededFile, Needs, Pair, content, references::REFERENCES};
 use crate::{
     formats::kubeconfig::{Cluster, Kubeconfig, Pem, User},
     inspect::Component,
@@ -30,7 +30,7 @@ fn pair_flags(program: Program) -> &'static [(&'static str, &'static str, Channe
     }
 }
 
-/// The channel whose certificates a component verifies with the CA in this flag or setting.
+/// The channel whose certificates a component verifies with the CA in this flag.
 fn verified_by(program: Program, flag: &str) -> Option<Channel> {
     Some(match (program, flag) {
         (Program::Etcd, "trusted-ca-file") => Channel::EtcdClient,
@@ -39,12 +39,12 @@ fn verified_by(program: Program, flag: &str) -> Option<Channel> {
         (Program::Apiserver, "client-ca-file") => Channel::ApiClient,
         (Program::Apiserver, "requestheader-client-ca-file") => Channel::FrontProxy,
         (Program::ControllerManager, "root-ca-file") => Channel::ApiServer,
-        (Program::Kubelet, "client-ca-file" | "clientCAFile") => Channel::KubeletClient,
+        (Program::Kubelet, "client-ca-file") => Channel::KubeletClient,
         _ => return None,
     })
 }
 
-/// What the file in a flag or setting must contain. `None` if the component does not read a file there.
+/// What the file in a flag must contain. `None` if the component does not read a file there.
 fn format_of(name: &str) -> Option<Format> {
     let name = name.to_ascii_lowercase().replace(['-', '_'], "");
     let ends = |endings: &[&str]| endings.iter().any(|ending| name.ends_with(ending));
@@ -61,7 +61,7 @@ fn format_of(name: &str) -> Option<Format> {
         _ if ends(&["encryptionproviderconfig"]) => Format::Settings,
         _ if ends(&["certfile", "cafile", "certificate", "certificateauthority"]) => Format::Certificate,
         _ if ends(&["keyfile", "clientkey"]) => Format::Key,
-        _ if ends(&["file", "config"]) || name == "path" => Format::Unknown,
+        _ if ends(&["file", "config"]) => Format::Unknown,
         _ => return None,
     })
 }
@@ -96,7 +96,9 @@ impl Needs {
     pub(super) fn add_component(&mut self, component: &Component) {
         for (flag, value) in &component.flags {
             for named in value.split(',') {
-                self.add_setting(component, flag, named);
+                if let Some(format) = format_of(flag) {
+                    self.add_setting(component, flag, named, format);
+                }
             }
         }
         for (cert, key, channel) in pair_flags(component.program) {
@@ -111,10 +113,8 @@ impl Needs {
         self.components.push(component.clone());
     }
 
-    fn add_setting(&mut self, reader: &Component, name: &str, value: &str) {
-        let Some(path) = format_of(name).and_then(|format| self.need_named(Some(reader), value, format)) else {
-            return;
-        };
+    fn add_setting(&mut self, reader: &Component, name: &str, value: &str, format: Format) {
+        let Some(path) = self.need_named(Some(reader), value, format) else { return };
         if let Some(channel) = verified_by(reader.program, name) {
             self.anchors.insert(Anchor { channel, path });
         } else if name == "service-account-key-file" {
@@ -143,7 +143,7 @@ impl Needs {
         } else if let Some(reader) = reader.filter(|_| file.is(Format::Settings) || file.is(Format::Unknown)) {
             // The settings in etcd's configuration file are among its flags already.
             if reader.program != Program::Etcd {
-                self.add_document(&reader, "", &content::settings(content).unwrap_or_default());
+                self.add_document(&reader, &content::settings(content).unwrap_or_default());
             }
         }
     }
@@ -166,16 +166,13 @@ impl Needs {
         self.add_pair(Channel::ApiClient, cert, key);
     }
 
-    fn add_document(&mut self, reader: &Component, key: &str, value: &Value) {
-        match value {
-            Value::String(text) => self.add_setting(reader, key, text),
-            Value::Array(items) => items.iter().for_each(|item| self.add_document(reader, key, item)),
-            Value::Object(map) => {
-                map.iter().for_each(|(key, item)| self.add_document(reader, key, item));
-                let [cert, key] = ["tlsCertFile", "tlsPrivateKeyFile"].map(|key| reader.on_host(value[key].as_str()?));
-                self.add_pair(Channel::Unverified, cert, key);
+    fn add_document(&mut self, reader: &Component, document: &Value) {
+        for reference in REFERENCES.iter().filter(|one| one.flag.is_none_or(|flag| reader.flag(flag).is_none())) {
+            for path in reference.paths(document) {
+                self.add_setting(reader, reference.flag.unwrap_or_default(), path, reference.format);
             }
-            _ => {}
         }
+        let [cert, key] = ["tlsCertFile", "tlsPrivateKeyFile"].map(|key| reader.on_host(document[key].as_str()?));
+        self.add_pair(Channel::Unverified, cert, key);
     }
 }

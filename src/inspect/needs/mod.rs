@@ -7,6 +7,7 @@ mod faults;
 mod model;
 mod names;
 mod read;
+mod references;
 mod trust;
 
 pub use content::{Damage, Format, KeyId, Parsed};
