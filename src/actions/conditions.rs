@@ -7,7 +7,11 @@ use futures::{StreamExt as _, future::join_all};
 use super::{ActionError, Observer, Shown, apiserver::processes, crashes::Watched, fail, wait::Condition};
 use crate::{
     cluster::HostName,
-    inspect::{Ready, read_nodes, read_running, side_by_side},
+    inspect::{
+        Ready,
+        leases::{Lease, Watch},
+        read_nodes, read_running, side_by_side,
+    },
     pki::CertInfo,
     remote::{
         Reader, Target,
@@ -190,11 +194,18 @@ pub struct LeasesRenewed {
     pub api: ApiAt,
     pub namespace: &'static str,
     pub names: Vec<String>,
+    /// The revision of a restored etcd. A Lease that was written after it needs no further renewal.
+    pub restored_at: Option<i64>,
+}
+
+impl LeasesRenewed {
+    pub fn new(api: ApiAt, namespace: &'static str, names: Vec<String>) -> Self {
+        Self { api, namespace, names, restored_at: None }
+    }
 }
 
 impl Condition for LeasesRenewed {
-    /// Time of the first check, in seconds since the epoch.
-    type Memory = Option<i64>;
+    type Memory = Watch;
 
     fn shown(&self, limit: Duration) -> Shown {
         shown(
@@ -203,30 +214,26 @@ impl Condition for LeasesRenewed {
         )
     }
 
-    async fn check(&self, observer: &Observer, since: &mut Option<i64>) -> Result<Vec<String>, ActionError> {
-        let since = *since.get_or_insert_with(|| jiff::Timestamp::now().as_second());
-        let path = format!("/apis/coordination.k8s.io/v1/namespaces/{}/leases", self.namespace);
-        Ok(match read_object(&observer.remote, &self.api, &path).await {
-            Ok(list) => not_renewed(&list, &self.names, since),
-            Err(why) => vec![why.to_string()],
-        })
+    async fn check(&self, observer: &Observer, watch: &mut Watch) -> Result<Vec<String>, ActionError> {
+        let read = async {
+            Lease::list(&KubeLook::open(&observer.remote, &self.api).await?, self.namespace, &self.names).await
+        };
+        let mut late = match read.await {
+            Ok(leases) => leases,
+            Err(why) => return Ok(vec![why.to_string()]),
+        };
+        late.retain(|lease| !watch.has_changed(lease) && self.restored_at.is_none_or(|at| !lease.is_newer_than(at)));
+        Ok(late.iter().map(|lease| not_renewed(&lease.name)).collect())
     }
+}
+
+pub fn not_renewed(name: &str) -> String {
+    tr!("{name} has not renewed its Lease yet", name)
 }
 
 /// An object of the API; `null` if there is none.
 async fn read_object(remote: &Reader, api: &ApiAt, path: &str) -> Result<serde_json::Value, KubeError> {
     Ok(KubeLook::open(remote, api).await?.find(path).await?.unwrap_or_default())
-}
-
-/// Those of the Leases in a list that were not renewed after `since`.
-fn not_renewed(list: &serde_json::Value, names: &[String], since: i64) -> Vec<String> {
-    let names: HashSet<_> = names.iter().map(String::as_str).collect();
-    let late = |lease: &serde_json::Value| {
-        let name = names.get(lease["metadata"]["name"].as_str()?)?;
-        let renewed: jiff::Timestamp = lease["spec"]["renewTime"].as_str()?.parse().ok()?;
-        (renewed.as_second() < since).then(|| tr!("{name} has not renewed its Lease yet", name))
-    };
-    list["items"].as_array().into_iter().flatten().filter_map(late).collect()
 }
 
 /// The Service `kubernetes` sends no pod to these masters.
@@ -309,21 +316,5 @@ impl Condition for CertsServed {
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
         let checks = self.0.iter().map(|port| port.check(&observer.remote));
         Ok(side_by_side(checks).collect::<Vec<_>>().await.into_iter().flatten().collect())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn only_a_lease_from_after_the_restart_counts() {
-        let lease = |name, time| json!({ "metadata": { "name": name }, "spec": { "renewTime": time } });
-        let old = "1970-01-01T00:00:09.500000Z";
-        let new = "1970-01-01T00:00:11.000000Z";
-        let list = json!({ "items": [lease("a", old), lease("b", new), lease("other", old)] });
-        assert_eq!(not_renewed(&list, &["a".into(), "b".into()], 10), ["a has not renewed its Lease yet"]);
     }
 }

@@ -27,6 +27,8 @@ pub struct ActionContext {
     pub max_unavailable: MaxUnavailable,
     /// Tells a wait where each host has its units and manifests.
     pub cluster: Arc<Cluster>,
+    /// See [`Observed::clock_spread`](crate::inspect::Observed::clock_spread).
+    pub clock_spread: i64,
     /// Text before each line: the name of the host, if several hosts work in parallel.
     prefix: String,
 }
@@ -47,6 +49,7 @@ impl ActionContext {
             lock,
             max_unavailable: MaxUnavailable::default(),
             cluster: Arc::default(),
+            clock_spread: 0,
             prefix: String::new(),
         }
     }

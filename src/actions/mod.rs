@@ -29,6 +29,7 @@ pub mod lock;
 pub mod peer_urls;
 pub mod proxy;
 pub mod reach;
+pub mod ready_pods;
 pub mod recovery;
 pub mod recycle;
 pub mod renew;

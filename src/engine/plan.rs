@@ -13,13 +13,15 @@ use crate::{
         Action, AnyAction, Etcdctl, Shown, UndoAction,
         apiserver::ApiserverUpdated,
         batch::{Batch, PerHost},
+        ready_pods::OldKubelet,
         restart::{Daemon, RestartUnless},
         run::RunOp,
         sequence::Sequence,
         wait::{Condition, Wait},
     },
-    cluster::{Batches, HostName, OnHost, Voters},
+    cluster::{Batches, Cluster, HostName, OnHost, Voters},
     guard::Impact,
+    inspect::Observed,
     pki::SanDiff,
     remote::{Do, Op, etcd::Usage, op::sha256_hex},
 };
@@ -64,6 +66,17 @@ impl Plan {
         self.view.hosts.extend(action.impacts().into_iter().filter_map(host).chain(shown.host.clone()));
         self.view.actions.push(shown);
         self.actions.push(Box::new(action));
+    }
+
+    /// Warns if the finished plan restarts kubelets that make their pods unready. The engine waits for those pods.
+    pub fn warn_about_kubelets(&mut self, cluster: &Cluster, observed: &Observed) {
+        let restarts = |action: &dyn AnyAction| !OldKubelet::among(action.impacts(), cluster, observed).is_empty();
+        if self.actions.iter().any(|action| restarts(&**action)) {
+            self.warn(tr!(
+                "when a kubelet of Kubernetes 1.34 or older restarts, its pods with readiness probes leave their \
+                 Services for a while; banister waits until they are Ready again before it continues"
+            ));
+        }
     }
 
     /// Adds an operation on a host.

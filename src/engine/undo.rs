@@ -20,7 +20,7 @@ use super::{
 use crate::{
     actions::{ActionError, Etcdctl, UndoAction, undo_batch::UndoBatch},
     cluster::{Cluster, HostName, quorum},
-    inspect::{Finding, differing_lists},
+    inspect::{Finding, Observed, differing_lists},
     remote::{
         Do,
         etcd::{EtcdLook, Member, Membership},
@@ -171,6 +171,7 @@ pub fn undone(name: &str) -> Option<&str> {
 pub fn steps(
     begun: &[Begun],
     cluster: &Arc<Cluster>,
+    observed: &Arc<Observed>,
     etcd: &EtcdLook,
     about: impl Fn(&str) -> Option<&'static About>,
 ) -> Vec<SharedStep> {
@@ -178,7 +179,14 @@ pub fn steps(
         let (kind, host) = begun.step.split_once('@').unwrap_or((begun.step.as_str(), ""));
         let about = about(kind)?;
         let host = (!host.is_empty()).then(|| HostName::new(host));
-        Some(Arc::new(UndoStep { about, host, begun: begun.clone(), cluster: cluster.clone(), etcd: etcd.clone() }))
+        Some(Arc::new(UndoStep {
+            about,
+            host,
+            begun: begun.clone(),
+            cluster: cluster.clone(),
+            observed: observed.clone(),
+            etcd: etcd.clone(),
+        }))
     };
     begun.iter().filter_map(undo).collect()
 }
@@ -188,6 +196,7 @@ pub(super) fn of_failed(
     step: &SharedStep,
     undo: Vec<UndoAction>,
     cluster: &Arc<Cluster>,
+    observed: &Arc<Observed>,
     etcd: &EtcdLook,
 ) -> SharedStep {
     let begun = Begun { step: step.log_name(), at: String::new(), done: false, undo };
@@ -196,6 +205,7 @@ pub(super) fn of_failed(
         host: step.host().cloned(),
         begun,
         cluster: cluster.clone(),
+        observed: observed.clone(),
         etcd: etcd.clone(),
     })
 }
@@ -206,6 +216,7 @@ struct UndoStep {
     host: Option<HostName>,
     begun: Begun,
     cluster: Arc<Cluster>,
+    observed: Arc<Observed>,
     etcd: EtcdLook,
 }
 
@@ -331,6 +342,7 @@ impl Step for UndoStep {
         let restarts_etcd = |undo: &&UndoAction| matches!(undo, UndoAction::Recycle { recycle } if recycle.has_etcd());
         let members = self.begun.undo.iter().filter(restarts_etcd).map(UndoAction::host).collect();
         plan.restarts_members(members, self.cluster.members().count());
+        plan.warn_about_kubelets(&self.cluster, &self.observed);
         Ok(plan)
     }
 

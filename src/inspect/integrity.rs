@@ -82,7 +82,7 @@ async fn started_empty(checked: &Checked, remote: &Reader) -> Option<Finding> {
     let lacks_nodes =
         !observed.nodes.as_ref().is_ok_and(|seen| seen.nodes.iter().any(super::NodeSeen::is_control_plane));
     let has_kubernetes = observed.hosts.iter().flat_map(|host| &host.seen).any(|seen| seen.kube.is_some());
-    let now = jiff::Timestamp::now().as_second();
+    let now = jiff::Timestamp::now().as_second() + observed.median_clock_offset();
     let has_old_node = observed.nodes.iter().flat_map(|seen| &seen.nodes).any(|node| node.created < Some(now - YOUNG));
     if !has_kubernetes || !lacks_nodes || has_old_node {
         return None;

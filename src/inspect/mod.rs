@@ -6,6 +6,7 @@ pub mod authorities;
 pub mod backup;
 pub mod balancers;
 mod check;
+mod clocks;
 mod consistency;
 pub(crate) mod database;
 pub mod discover;
@@ -21,6 +22,7 @@ mod integrity;
 pub mod joining;
 pub mod kubeadm;
 mod layouts;
+pub mod leases;
 pub mod leaving;
 mod moved;
 pub mod names;
@@ -46,6 +48,7 @@ mod superseded;
 pub mod transition;
 
 pub use check::{Checked, check, check_with};
+pub use clocks::ClockUse;
 pub use consistency::{differing_hashes, has_comparable_hashes};
 pub use database::Database;
 pub use discover::{Discovered, NotDiscovered, discover, provisional};
@@ -53,8 +56,8 @@ pub use finding::{Finding, Remedy, SOON_DAYS, Severity, Subject};
 pub use findings::{Code, differing_lists, findings};
 pub use host::{
     CONTROL_PLANE, CertOnDisk, Component, Components, ContainerPath, ControlPlane, EtcdOnHost, FlagSource, HostModel,
-    HostObserved, HostSeen, KubeOnHost, Manifests, Mounts, POD_PROGRAMS, Running, Runs, Shared, SharedFlag, StaticPod,
-    UnitSettings, WrongStorage, certificates_of, drop_ins, inspect_host, inspect_kube, is_rotated,
+    HostObserved, HostSeen, KubeOnHost, Manifests, Modified, Mounts, POD_PROGRAMS, Running, Runs, Shared, SharedFlag,
+    StaticPod, UnitSettings, WrongStorage, certificates_of, drop_ins, inspect_host, inspect_kube, is_rotated,
     kubelet::{self, ApiOfNode, api_in},
     read_running, read_unit, unit_of,
 };

@@ -71,8 +71,8 @@ impl Observed {
 
     /// Whether a Node belongs to such a master, and not to a host that has joined at its address since.
     pub fn is_lost_node(&self, cluster: &Cluster, node: &NodeSeen) -> bool {
-        let restored = self.last_restore.as_ref().map(|last| last.name.at.as_second());
-        node.created <= restored && node.address.is_some_and(|address| self.is_lost(cluster, address))
+        let restored = || self.last_restore.as_ref().map(|last| last.name.at.as_second() + self.median_clock_offset());
+        node.address.is_some_and(|address| self.is_lost(cluster, address)) && node.created <= restored()
     }
 
     /// The member of a host at the time of the preflight check.
@@ -173,7 +173,7 @@ impl Observed {
             _ => finding.severity == Severity::Block && matches!(finding.subject, Some(Subject::File(_))),
         };
         let mut own = self.all_findings().filter(|finding| finding.host.as_ref() == Some(host));
-        let now = jiff::Timestamp::now().as_second();
+        let now = seen.now();
         let files = seen.needs.iter().flat_map(|needs| needs.pairs.iter().map(|pair| &needs.files[&pair.cert]));
         let mut certs = files.filter(|file| !file.readers.is_empty()).filter_map(|file| file.parsed.certs.first());
         let is_stopped = |outage: &Outage| outage.state == State::Unit("inactive".into());

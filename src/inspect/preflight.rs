@@ -14,6 +14,7 @@ use super::{
     findings::findings,
     host::inspect_host,
     joining::{self, Joining},
+    leases::Leaders,
     leaving,
     nodes::{Ready, apiservers, read_nodes},
     outage::{self, ApiState},
@@ -68,13 +69,12 @@ pub async fn preflight(
             nodes = read_nodes(remote, &apiservers, &mut last) => nodes,
             () = give_up.clone() => Err(apiservers.iter().map(silent).collect()),
         };
-        let further = last
-            .as_ref()
-            .map(|api| join3(ApiState::read_leases(api), Endpoints::in_api(cluster, api), pending_requests(api)));
-        (nodes, jiff::Timestamp::now().as_second(), Box::pin(OptionFuture::from(further)).await.unwrap_or_default())
+        let further =
+            last.as_ref().map(|api| join3(Leaders::read(api), Endpoints::in_api(cluster, api), pending_requests(api)));
+        (nodes, Box::pin(OptionFuture::from(further)).await.unwrap_or_default())
     };
     let unready = Box::pin(ApiState::read_unready(remote, &apiservers, give_up.clone()));
-    let (hosts, etcd, (nodes, asked, (renewed, endpoints, pending)), unready) =
+    let (hosts, etcd, (nodes, (leaders, endpoints, pending)), unready) =
         tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
     let mut observed = Observed {
         backup: None,
@@ -97,10 +97,10 @@ pub async fn preflight(
     observed.joining.prerequisites = Box::pin(prerequisites::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     Box::pin(read_admin_confs(cluster, remote, &mut observed)).await;
+    let judged = last.as_ref().map(|api| Box::pin(leaders.judge(api, cluster, &observed)));
+    let is_led = OptionFuture::from(judged).await.unwrap_or_default();
     let now = jiff::Timestamp::now().as_second();
-    // Thousands of hosts take longer than a Lease lasts. So each keeps the age that it had when it was read.
-    let renewed = renewed.into_iter().map(|(program, at)| (program, at + now - asked)).collect();
-    Box::pin(outage::add_to(&mut observed, cluster, remote, &ApiState { unready, renewed }, now)).await;
+    Box::pin(outage::add_to(&mut observed, cluster, remote, &ApiState { unready, is_led }, now)).await;
     Box::pin(integrity::add_damage(&mut observed, cluster, remote)).await;
     let api = last.as_ref().filter(|_| observed.nodes.is_ok());
     let tests = OptionFuture::from(api.map(|api| Box::pin(function::check(cluster, remote, &observed, api))));

@@ -145,7 +145,13 @@ impl Host {
         epoch_ms() + self.clock_ms
     }
 
-    /// Clock ticks since the host's boot, as a start time of a process.
+    /// The start time of a new process. The time of day stands still while simulated time passes, so this adds the two seconds
+    /// that lie between a write and the restart of its reader.
+    pub fn start_ticks(&self) -> u64 {
+        (self.ticks() / 100 + 2) * 100
+    }
+
+    /// Clock ticks since the host's boot.
     pub fn ticks(&self) -> u64 {
         u64::try_from(self.epoch_ms() / 10).unwrap_or(0) % 1_000_000_000
     }

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster, Node},
     engine::{About, Phase, undo::Begun},
-    inspect::{Checked, Finding, Severity},
+    inspect::{Checked, ClockUse, Finding, Observed, Severity},
     steps::{
         Ctx,
         addresses::{
@@ -95,6 +95,10 @@ impl Procedure for FollowAddresses {
     /// [`Self::examine`] has decided what blocks.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
+    }
+
+    fn clock_use(&self, _: &Cluster, _: &Observed) -> Option<ClockUse> {
+        Some(ClockUse::Certificates)
     }
 
     fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {

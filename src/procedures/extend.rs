@@ -15,7 +15,7 @@ use crate::{
     cluster::{BackupName, Cluster, Node},
     engine::{About, undo::Begun},
     inspect::{
-        Checked, Code, Finding, Observed, Remedy, Severity,
+        Checked, ClockUse, Code, Finding, Observed, Remedy, Severity,
         transition::{ClusterCa, Work},
     },
     steps::{Ctx, ca::extension, certs::hosts::now},
@@ -132,6 +132,10 @@ impl Procedure for Extend {
     /// [`Self::examine`] has decided what blocks.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
+    }
+
+    fn clock_use(&self, _: &Cluster, _: &Observed) -> Option<ClockUse> {
+        Some(ClockUse::Certificates)
     }
 
     fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {

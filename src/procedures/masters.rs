@@ -16,7 +16,7 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster, Installed, Node, backup_name},
     engine::{About, CompleteAfter, Mark, Phase, undo::Begun},
-    inspect::{Checked, Code, Finding, Observed, Remedy, Severity, outage::State},
+    inspect::{Checked, ClockUse, Code, Finding, Observed, Remedy, Severity, outage::State},
     steps::{
         Ctx, backup,
         clients::{kubeconfigs::Kubeconfigs, lists::MasterList, offline::Offline},
@@ -158,6 +158,17 @@ impl Procedure for Masters {
         } else {
             finding.severity
         }
+    }
+
+    /// A new endpoint can need a new SAN. A removal issues nothing.
+    fn clock_use(&self, cluster: &Cluster, observed: &Observed) -> Option<ClockUse> {
+        Some(if !cluster.masters.add.is_empty() {
+            ClockUse::Tokens
+        } else if cluster.endpoint.as_ref().is_some_and(|new| Some(new) != observed.endpoints.configured()) {
+            ClockUse::Certificates
+        } else {
+            ClockUse::Nothing
+        })
     }
 
     /// A stopped run can have left a component down, and a dead master can have had the last one that worked.

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{About, Mark, Phase, undo::Begun},
-    inspect::{Checked, Code, Finding, Observed, Severity},
+    inspect::{Checked, ClockUse, Code, Finding, Observed, Severity},
     steps::Ctx,
 };
 
@@ -46,6 +46,11 @@ pub trait Procedure: Send + Sync {
 
     /// How severe a finding of the preflight check is for it.
     fn severity(&self, finding: &Finding) -> Severity;
+
+    /// What it needs the clocks for, which decides whether a wrong one blocks it. `None` if [`Self::examine`] decides that.
+    fn clock_use(&self, _: &Cluster, _: &Observed) -> Option<ClockUse> {
+        Some(ClockUse::Nothing)
+    }
 
     /// Whether it can bring back a component that works on no master. Then that does not block it.
     fn ends_outage(&self, _: &Cluster, _: &Observed) -> bool {
@@ -129,6 +134,10 @@ impl dyn Procedure + '_ {
         }
         if finding.is_about_no_connection() {
             return Severity::Block;
+        }
+        if Code::CLOCKS.contains(&finding.code) {
+            let clock_use = self.clock_use(cluster, observed);
+            return clock_use.map_or(finding.severity, |needs| needs.severity(finding, cluster, observed));
         }
         let is_outage =
             |f: &Finding| Code::OUTAGES.contains(&f.code) && !matches!(f.code, Code::EtcdPodDown | Code::EtcdUnitDown);

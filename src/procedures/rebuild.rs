@@ -16,11 +16,11 @@ use super::{
 };
 use crate::{
     backups,
-    cluster::BackupName,
+    cluster::{BackupName, Cluster},
     engine::Phase,
     guard::{Cas, Mandate},
     inspect::{
-        Checked, Finding, Severity, rebuild,
+        Checked, ClockUse, Finding, Observed, Severity, rebuild,
         restore::{Overwrite, Request, choose_backup},
     },
     remote::Reader,
@@ -111,6 +111,10 @@ impl Procedure for Rebuild {
     /// [`Self::examine`] leaves only the findings that matter.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
+    }
+
+    fn clock_use(&self, _: &Cluster, _: &Observed) -> Option<ClockUse> {
+        Some(ClockUse::Certificates)
     }
 
     fn offer(&self, _: &Situation) -> Offer {

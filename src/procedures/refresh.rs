@@ -11,7 +11,7 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster},
     engine::About,
-    inspect::{Checked, Finding, Severity},
+    inspect::{Checked, ClockUse, Finding, Observed, Severity},
     steps::ca::refresh,
 };
 
@@ -42,6 +42,10 @@ impl Procedure for Refresh {
     /// [`Self::examine`] has decided what blocks.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
+    }
+
+    fn clock_use(&self, _: &Cluster, _: &Observed) -> Option<ClockUse> {
+        Some(ClockUse::Certificates)
     }
 
     fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {

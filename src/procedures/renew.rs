@@ -9,13 +9,14 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster},
     engine::{About, Phase},
-    inspect::{Code, Finding, Remedy, SOON_DAYS, Severity},
+    inspect::{ClockUse, Code, Finding, Observed, Remedy, SOON_DAYS, Severity},
     steps::{
         Ctx, backup, calico,
         certs::{
             self, faults,
             foreign::Foreign,
             hosts::{DueWithin, has_expired},
+            outdated::Outdated,
             reach::Before,
         },
         clients::{lists::MasterList, offline::Offline},
@@ -55,6 +56,7 @@ impl Procedure for Renew {
         steps.within(foreign.leave_out(cx), |cx, steps| {
             let due = DueWithin(self.within);
             let before = Before::default();
+            let outdated = Outdated::default();
             // An etcd on hosts of its own has its own backups.
             let needs_snapshot = due.has_any(cx) && !cx.cluster.has_external_etcd() && !faults::lacks_quorum(cx);
 
@@ -69,10 +71,11 @@ impl Procedure for Renew {
                 due,
                 foreign: foreign.clone(),
                 before: before.clone(),
+                outdated: outdated.clone(),
             });
-            steps.phase(RESTART).on_cluster(certs::restart::RestartNodes { due });
+            steps.phase(RESTART).on_cluster(certs::restart::RestartNodes { due, outdated: outdated.clone() });
             if faults::any_api(cx).is_some() {
-                steps.on_cluster(certs::restart::RestartRest { due, before });
+                steps.on_cluster(certs::restart::RestartRest { due, before, outdated });
             }
             if !faults::admin_apis(cx).is_empty() {
                 steps.on_cluster(calico::secret::UpdateSecret::ForRenewal(due));
@@ -93,11 +96,9 @@ impl Procedure for Renew {
         if usual == Phase::START { RESTART } else { usual }
     }
 
-    /// New certificates get their dates from this machine's clock, and each host checks them with its own. Other findings can
-    /// be the result of expired certificates, or have nothing to do with them.
+    /// Most findings can be the result of expired certificates, or have nothing to do with them.
     fn severity(&self, finding: &Finding) -> Severity {
         match finding.code {
-            Code::OwnClock | Code::HostClock => Severity::Block,
             // Its restarts would start or end what the restore has stopped halfway.
             Code::RestoreUnfinished => finding.severity,
             // A component that still runs would not come back from its restart.
@@ -110,6 +111,13 @@ impl Procedure for Renew {
             }
             _ => finding.severity.min(Severity::Warn),
         }
+    }
+
+    /// If this machine's clock is behind, only the hosts may see that a certificate is due.
+    fn clock_use(&self, _: &Cluster, observed: &Observed) -> Option<ClockUse> {
+        let due = DueWithin(self.within);
+        let issues = due.has_any_in(observed, 0) || due.has_any_in(observed, observed.median_clock_offset());
+        Some(if issues { ClockUse::Certificates } else { ClockUse::Nothing })
     }
 
     fn result_steps(&self) -> &'static [About] {

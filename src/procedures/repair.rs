@@ -17,7 +17,7 @@ use crate::{
     engine::{About, Phase},
     guard::{Cas, Identity, Mandate},
     inspect::{
-        Checked, Code, Finding, Severity,
+        Checked, ClockUse, Code, Finding, Observed, Severity,
         repair::{Agenda, Attempt, NewFile, Service, Stage, Tried, may_pass, problems},
         restore::{Overwrite, Recovery, Request},
     },
@@ -129,9 +129,20 @@ impl From<Round> for Examination {
 /// Makes exactly these findings the blockers.
 fn block_on(checked: &mut Checked, blockers: &[Finding]) {
     for finding in &mut Arc::make_mut(&mut checked.observed).findings {
-        // New certificates get their dates from this machine's clock.
-        let blocks = blockers.contains(finding) || matches!(finding.code, Code::OwnClock | Code::HostClock);
+        let blocks = blockers.contains(finding);
         finding.severity = if blocks { Severity::Block } else { finding.severity.min(Severity::Warn) };
+    }
+}
+
+/// Makes the clocks block that would reject a certificate among these files.
+fn block_on_clocks(checked: &mut Checked, files: &[NewFile]) {
+    if !files.iter().any(NewFile::has_new_certificate) {
+        return;
+    }
+    let observed = checked.observed.clone();
+    let findings = &mut Arc::make_mut(&mut checked.observed).findings;
+    for finding in findings.iter_mut().filter(|finding| Code::CLOCKS.contains(&finding.code)) {
+        finding.severity = ClockUse::Certificates.severity(finding, &checked.cluster, &observed);
     }
 }
 
@@ -243,7 +254,9 @@ impl Repair {
     async fn begin(&self, stage: Stage, checked: &mut Checked, workplace: &Workplace) -> Examination {
         let examination = match stage {
             Stage::Mend { files, services } => {
-                Examination { mandate: mandate(checked, &files), ..Round::Mend { files, services }.into() }
+                block_on(checked, &[]);
+                block_on_clocks(checked, &files);
+                return Examination { mandate: mandate(checked, &files), ..Round::Mend { files, services }.into() };
             }
             Stage::Restart(services) => Round::Mend { files: Vec::new(), services }.into(),
             Stage::Rejoin(nodes) => {
@@ -323,6 +336,11 @@ impl Procedure for Repair {
     /// [`Self::examine`] has decided what blocks.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
+    }
+
+    /// Each stage has its own.
+    fn clock_use(&self, _: &Cluster, _: &Observed) -> Option<ClockUse> {
+        None
     }
 
     fn offer(&self, now: &Situation) -> Offer {

@@ -13,7 +13,7 @@ use crate::{
     cluster::{BackupName, Cluster, Node},
     engine::{About, undo::Begun},
     inspect::{
-        Checked, Code, Finding, Remedy, Severity,
+        Checked, ClockUse, Code, Finding, Observed, Remedy, Severity,
         transition::{Purpose, Record, Rotation, Round, Work},
     },
     steps::{
@@ -279,6 +279,10 @@ impl Procedure for Rotate {
     /// [`Self::examine`] has decided what blocks.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
+    }
+
+    fn clock_use(&self, _: &Cluster, _: &Observed) -> Option<ClockUse> {
+        Some(ClockUse::Tokens)
     }
 
     fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {

@@ -191,6 +191,7 @@ impl Prepared {
         }
         Ok(Engine {
             cluster: cx.cluster.clone(),
+            observed: cx.observed.clone(),
             remote: remote.clone(),
             etcd: Arc::new(EtcdApi::new(remote.clone(), cx.etcd.access().clone())),
             guard: Arc::new(guard),

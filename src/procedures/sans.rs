@@ -16,7 +16,7 @@ use crate::{
     actions::ActionError,
     cluster::{BackupName, Cluster, Installed, Node},
     engine::{About, Phase, undo::Begun},
-    inspect::{Checked, Code, Finding, Severity},
+    inspect::{Checked, ClockUse, Code, Finding, Observed, Severity},
     steps::{
         Ctx,
         sans::{self, SanChange, served, settings::Settings},
@@ -128,6 +128,10 @@ impl Procedure for Sans {
     /// [`Self::examine`] has decided what blocks.
     fn severity(&self, finding: &Finding) -> Severity {
         finding.severity
+    }
+
+    fn clock_use(&self, _: &Cluster, _: &Observed) -> Option<ClockUse> {
+        Some(ClockUse::Certificates)
     }
 
     fn continues<'h>(&self, history: &'h History, new: &BackupName) -> Option<&'h Runs> {

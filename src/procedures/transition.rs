@@ -34,9 +34,7 @@ pub(super) fn context(checked: &mut Checked, workplace: &Workplace, blocks: impl
     for finding in findings {
         let is_fundamental = matches!(
             finding.code,
-            Code::OwnClock
-                | Code::HostClock
-                | Code::TransitionUnreadable
+            Code::TransitionUnreadable
                 | Code::RestoreUnfinished
                 | Code::EtcdForceNewCluster
                 | Code::ClusterWithoutMaster
@@ -137,5 +135,8 @@ impl Decision for Transition {
 pub(super) fn prevents_restarts(finding: &Finding) -> bool {
     let is_harmless =
         matches!(finding.code, Code::CertExpiresSoon | Code::CaRotation | Code::CaKeyMissing | Code::EtcdDatabaseFull);
-    finding.severity == Severity::Block && !is_harmless && !finding.code.is_of_backup()
+    finding.severity == Severity::Block
+        && !is_harmless
+        && !finding.code.is_of_backup()
+        && !Code::CLOCKS.contains(&finding.code)
 }

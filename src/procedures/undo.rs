@@ -38,7 +38,7 @@ impl Procedure for Undo {
     fn steps(&self, cx: &Ctx, steps: &mut Steps) {
         let original = Goal::of_backup(&cx.backup_name);
         let begun = through_current_master(cx, steps.earlier.clone());
-        for step in undo::steps(&begun, &cx.cluster, &cx.etcd, catalog::about) {
+        for step in undo::steps(&begun, &cx.cluster, &cx.observed, &cx.etcd, catalog::about) {
             if let Some(usual) = catalog::undo_phase(step.about().kind) {
                 steps.list.push(PhasedStep { phase: original.phase_in_undo(usual), step });
             }

@@ -152,6 +152,7 @@ impl<T: Target, S: StepOn<T>> Bound<T, S> {
             None => self.read().await?,
         };
         self.step.preview(&self.cx, &self.target, state, &mut plan).await?;
+        plan.warn_about_kubelets(&self.cx.cluster, &self.cx.observed);
         Ok(plan)
     }
 

@@ -1,16 +1,13 @@
 //! A cluster of kubeadm with rare settings, in the worst state: a master is dead, and all certificates have expired.
 
-use std::time::Duration;
-
 use super::{
-    hosts::{Lab, say, wait_for},
+    hosts::{Lab, say},
     masters::{self, KUBEADM_AGREES},
     renew::{KUBECTL, succeeds},
     writer::Writer,
 };
 
 const COPY: &str = "cp /etc/kubernetes/manifests/kube-scheduler.yaml{,.bak}";
-const SCHEDULER: &str = "crictl ps --quiet --name kube-scheduler";
 
 /// Prints the kinds of keys in the certificates of the control plane.
 const KINDS_OF_KEYS: &str =
@@ -24,7 +21,7 @@ fn is_renewed_without_its_dead_master_which_is_then_replaced() {
     let ([first, second, dead], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
     let operator = masters::operator(&lab);
     for master in [first, second] {
-        copy_scheduler_manifest(&lab, &master.name);
+        lab.on(&master.name, COPY);
     }
     let copies = [first, second].map(|master| format!("warning manifest.duplicate {}", master.name));
     let (code, found) = operator.check("prod", &[]);
@@ -54,17 +51,6 @@ fn is_renewed_without_its_dead_master_which_is_then_replaced() {
     assert!(found.contains(&"warning cert.request-pending ".to_owned()), "{found:#?}");
     lab.on(&first.name, &format!("{KUBECTL} get csr -o name | xargs {KUBECTL} certificate approve"));
     succeeds(&lab, &format!("{KUBECTL} logs -n kube-system etcd-{} --tail 1", new.name));
-}
-
-/// kubelet replaces the pod with that of the copy. If the API fails in the meantime, the new scheduler starts about 12 s
-/// late, which can be the moment of the renewal. `docs/renew.md` explains why banister would not restart it then.
-fn copy_scheduler_manifest(lab: &Lab, master: &str) {
-    let old = lab.on(master, SCHEDULER);
-    lab.on(master, COPY);
-    wait_for("the scheduler of the copied manifest", Duration::from_mins(3), || {
-        let running = lab.on(master, SCHEDULER);
-        if running.trim().is_empty() || running == old { Err(running) } else { Ok(()) }
-    });
 }
 
 fn assert_logs_work(lab: &Lab, master: &str) {

@@ -5,10 +5,9 @@ use std::{collections::BTreeMap, path::Path};
 use banister::{
     actions::UndoAction,
     engine::{Event, Phase, event::Outcome, run_log::Record},
-    inspect::{Code, Severity, inspect_hosts},
+    inspect::{Severity, inspect_hosts},
     pki::CertInfo,
     practice::Fault,
-    procedures::{Procedure as _, Renew},
 };
 
 use super::matrix::in_still_time;
@@ -243,20 +242,5 @@ fn with_an_expired_ca_no_certificate_changes() {
         let ran = desk.renew(Some(30)).await;
         assert!(ran.why.contains("the CA CN=kubernetes-ca has expired"), "{}", ran.why);
         assert_eq!(certificates(&desk).await, before);
-    });
-}
-
-#[test]
-fn a_wrong_clock_blocks_on_a_worker_and_on_this_machine() {
-    in_still_time(async {
-        for (hosts, expected) in [("node01", Code::HostClock), ("", Code::OwnClock)] {
-            let desk = TestCluster::new("all-expired");
-            for node in desk.cluster().hosts().filter(|node| node.name.as_str().starts_with(hosts)) {
-                desk.host(node.name.as_str(), |host| host.clock_ms = 86_400_000);
-            }
-            let observed = desk.look().await.observed;
-            let blockers = observed.findings.iter().filter(|f| Renew::ALL.severity(f) == Severity::Block);
-            assert_eq!(blockers.map(|f| f.code).collect::<Vec<_>>(), [expected]);
-        }
     });
 }

@@ -24,7 +24,7 @@ use crate::{
     inspect::{nodes::list_nodes, side_by_side},
     remote::{
         Reader,
-        kube::{ApiAt, KubeApi, KubeLook, Pod, changed_at},
+        kube::{ApiAt, KubeApi, KubeLook, LastChange, Pod},
         locked,
     },
 };
@@ -38,9 +38,6 @@ const CRASHES: u64 = 2;
 
 /// Maximum time between two checks for the new pod.
 const PAUSE: Duration = Duration::from_millis(200);
-
-/// Maximum clock difference between two apiservers, in seconds. The preflight check blocks a larger one.
-const SKEW: i64 = 30;
 
 /// Pods of the Calico agent.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -62,7 +59,7 @@ impl Pods {
     }
 }
 
-/// Checks every pod of the DaemonSet, except at the addresses that are `off`.
+/// Checks every pod of the DaemonSet, except at the addresses that are `off`. `spread` is that of the masters' clocks.
 /// Returns `None` if there is no such DaemonSet, ConfigMap or entry.
 pub async fn stale_pods(
     remote: &Reader,
@@ -70,12 +67,13 @@ pub async fn stale_pods(
     calico: &Calico,
     hosts: &[(String, HostName)],
     off: &[IpAddr],
+    spread: i64,
 ) -> Result<Option<Pods>, ActionError> {
     let set = api.daemon_set(&calico.namespace, &calico.daemonset).await?;
     let (Some(set), Some(config)) = (set, api.find(&calico.configmap_path()).await?) else { return Ok(None) };
     let Some(wanted) = config["data"][ENTRY].as_str() else { return Ok(None) };
     let secret = api.secret(&calico.secret_path()).await?.and_then(|s| s.changed);
-    let changed = secret.max(changed_at(&config));
+    let settings = LastChange::of(&config);
     let mut pods = api.pods(&calico.namespace, &set.selector).await?;
     let nodes = list_nodes(api).await?;
     // The pod of a deleted node stays for a minute, and no other one replaces it.
@@ -89,12 +87,11 @@ pub async fn stale_pods(
     let endpoints: Vec<_> = side_by_side(reads).try_collect().await?;
     let mut sorted = Pods { off, ..Pods::default() };
     for (pod, endpoints) in pods.into_iter().zip(endpoints) {
-        let old = |at: Option<i64>| at.is_some_and(|at| pod.created + SKEW < at);
-
+        let old = |change: Option<LastChange>| change.is_some_and(|change| change.follows(&pod, spread));
         if !hosts.contains_key(&pod.node) {
             sorted.unseen.push(pod.node.clone());
         }
-        let stale = endpoints.map_or_else(|| old(changed), |own| own != wanted || old(secret));
+        let stale = old(secret) || endpoints.map_or_else(|| old(settings), |own| own != wanted);
         if stale { sorted.stale.push(pod) } else { sorted.fresh.push(pod) }
     }
     Ok(Some(sorted))
@@ -170,7 +167,8 @@ impl RollPods {
         // The environment of a container never changes, and reading it on every node slows down the pods that are starting.
         let hosts = cx.reader().cached();
         poll(cx, Timer::start(self.deadline, Duration::from_millis(500)), || async {
-            let Some(pods) = stale_pods(&hosts, api, &self.calico, &self.hosts, &self.off).await? else {
+            let Some(pods) = stale_pods(&hosts, api, &self.calico, &self.hosts, &self.off, cx.clock_spread).await?
+            else {
                 return Ok(Check::Done(None));
             };
             let stale = if self.repairs { &[] } else { pods.stale.as_slice() };

@@ -48,9 +48,9 @@ impl ProxyPods {
         Ok(Some(Self { config, selector: set.selector, pods }))
     }
 
-    /// Whether a pod was created before the last change of its ConfigMap.
-    pub fn is_older(&self, pod: &Pod) -> bool {
-        self.config.changed.is_some_and(|changed| pod.created < changed)
+    /// Whether a pod was created before the last change of its ConfigMap. `spread` is that of the masters' clocks.
+    pub fn is_older(&self, pod: &Pod, spread: i64) -> bool {
+        self.config.changed.is_some_and(|change| change.follows(pod, spread))
     }
 }
 
@@ -74,7 +74,7 @@ impl RestartProxies {
     /// For an undo: the pods that are older than their ConfigMap.
     pub(super) async fn of_older(cx: &ActionContext, at: &ApiAt) -> Result<Self, ActionError> {
         let proxies = ProxyPods::read(&KubeLook::open(&cx.reader(), at).await?).await?;
-        let older = proxies.iter().flat_map(|all| all.pods.iter().filter(|pod| all.is_older(pod)));
+        let older = proxies.iter().flat_map(|all| all.pods.iter().filter(|pod| all.is_older(pod, cx.clock_spread)));
         Ok(Self {
             at: at.clone(),
             limit: cx.max_unavailable,

@@ -14,7 +14,10 @@ use crate::{
     },
     cluster::HostName,
     guard::Impact,
-    inspect::restore::{KubeletIdentity, Record, nodes_by_name},
+    inspect::{
+        leases::{OF_NODES, Watch},
+        restore::{KubeletIdentity, Record, nodes_by_name},
+    },
     remote::{
         SecretBytes,
         kube::{ApiAt, KubeError, KubeLook},
@@ -95,20 +98,20 @@ impl Condition for RestoredRuns {
 pub struct KubeletsReport {
     pub api: ApiAt,
     pub kubelets: Vec<KubeletIdentity>,
-    /// In seconds since the epoch.
-    pub since: i64,
+    /// The revision of the restored etcd.
+    pub restored_at: i64,
 }
 
 impl Condition for KubeletsReport {
     const PAUSE: Duration = Duration::from_secs(1);
-    type Memory = ();
+    type Memory = Watch;
 
     fn shown(&self, limit: Duration) -> Shown {
         let title = tr!("wait until the kubelets report their status (at most {seconds} s)", seconds = limit.as_secs());
         Shown { host: None, title, commands: "kubectl -n kube-node-lease get lease -o yaml".into(), short: Vec::new() }
     }
 
-    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+    async fn check(&self, observer: &Observer, watch: &mut Watch) -> Result<Vec<String>, ActionError> {
         let nodes = match async { nodes_by_name(&KubeLook::open(&observer.remote, &self.api).await?).await }.await {
             Ok(nodes) => nodes,
             Err(why) => return Ok(vec![why.to_string()]),
@@ -120,10 +123,11 @@ impl Condition for KubeletsReport {
         }
         let leases = LeasesRenewed {
             api: self.api.clone(),
-            namespace: "kube-node-lease",
+            namespace: OF_NODES,
+            restored_at: Some(self.restored_at),
             names: own.iter().map(|node| node.name.clone()).collect(),
         };
-        leases.check(observer, &mut Some(self.since)).await
+        leases.check(observer, watch).await
     }
 
     async fn explain(&self, observer: &Observer) {

@@ -7,7 +7,10 @@ use super::{
     attempt::{StepError, millis},
 };
 use crate::{
-    actions::{ActionError, ActionProgress, AnyAction},
+    actions::{
+        ActionError, ActionProgress, AnyAction,
+        ready_pods::{OldKubelet, ReadyPods},
+    },
     engine::{Event, SharedStep, failure::Stuck, run_log::Record, undo},
 };
 
@@ -63,7 +66,14 @@ impl Engine {
         self.send(Event::ActionStarted(id.clone(), index));
         let began = Instant::now();
         let (cx, mut arriving) = self.context();
-        let run = async move { action.run_boxed(&cx).await };
+        let observed = &self.observed;
+        let run = async move {
+            let kubelets = OldKubelet::among(action.impacts(), &cx.cluster, observed);
+            let pods = Box::pin(ReadyPods::read(&cx, kubelets, observed)).await;
+            action.run_boxed(&cx).await?;
+            let Some(pods) = pods else { return Ok(()) };
+            Box::pin(pods.wait(&cx)).await
+        };
         let relay = async {
             while let Some(progress) = arriving.recv().await {
                 if let ActionProgress::Line(line) = &progress {

@@ -26,6 +26,7 @@ use crate::{
         undo::{self, Begun},
     },
     guard::Guard,
+    inspect::Observed,
     remote::{
         SharedRemote,
         etcd::{EtcdApi, EtcdLook},
@@ -35,6 +36,8 @@ use crate::{
 /// Runs steps.
 pub struct Engine {
     pub cluster: Arc<Cluster>,
+    /// The result of the preflight check.
+    pub observed: Arc<Observed>,
     pub remote: SharedRemote,
     pub etcd: Arc<EtcdApi>,
     pub guard: Arc<Guard>,
@@ -142,7 +145,8 @@ impl Engine {
             run.approved.clear();
             let Attempt { undo, output, .. } = attempt;
             let begun = begun || !undo.is_empty();
-            let undo_step = undo::of_failed(step, undo.clone(), &self.cluster, &EtcdLook::from(self.etcd.clone()));
+            let undo_step =
+                undo::of_failed(step, undo.clone(), &self.cluster, &self.observed, &EtcdLook::from(self.etcd.clone()));
             // If another run holds the lock now, an undo would interfere with it.
             let against = match &error {
                 ActionError::Lock(why) => Some(why.clone()),
@@ -182,6 +186,7 @@ impl Engine {
             ActionContext::new(self.remote.clone(), self.guard.clone(), self.etcd.clone(), self.lock.clone(), progress);
         cx.max_unavailable = self.cluster.max_unavailable.unwrap_or_default();
         cx.cluster = self.cluster.clone();
+        cx.clock_spread = self.observed.clock_spread(&self.cluster);
         (cx, arriving)
     }
 

@@ -18,7 +18,7 @@ use crate::{
         },
         nginx_conf, yaml,
     },
-    inspect::{Component, ContainerPath, Manifests, Mounts, Runs},
+    inspect::{Component, ContainerPath, Manifests, Modified, Mounts, Observed, Runs},
     remote::{
         FileKind, FileState, HostReader, Reader, RemoteError, SecretBytes, clean,
         op::{Balancer, ConfPath, Starter},
@@ -31,9 +31,6 @@ pub const KEEPALIVED_CONF: [&str; 2] = ["/etc/keepalived/keepalived.conf", "/usr
 
 /// Maximum number of files of one program.
 const MOST_FILES: usize = 64;
-
-/// Seconds by which the time of a file and that of a process can be wrong.
-const INEXACT: i64 = 3;
 
 /// The processes of a program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -284,10 +281,11 @@ impl Setup {
         self.processes.is_some()
     }
 
-    /// Whether a file has changed since its newest process has started. `boot` is that of its host, or 0 if unknown.
-    pub fn is_older_than(&self, file: &FileState, boot: i64) -> bool {
-        let loaded = self.processes.as_ref().map(|processes| boot.saturating_add_unsigned(processes.last_start / 100));
-        boot > 0 && loaded.is_some_and(|loaded| file.changed > loaded + INEXACT)
+    /// Whether a file has certainly changed since its newest process started. banister and most other tools write and reload
+    /// within the same second, so acting on a doubt would reload it in every run.
+    pub fn is_older_than(&self, file: &FileState, observed: &Observed) -> bool {
+        let both = observed.host(&self.host).zip(self.processes.as_ref());
+        both.is_some_and(|(seen, processes)| seen.modified_since(file, processes.last_start) == Modified::Yes)
     }
 
     /// Its virtual addresses.

@@ -5,7 +5,7 @@ use futures::future::try_join_all;
 use crate::{
     cluster::ApiEndpoint,
     formats::kubeadm_config::value_of,
-    remote::kube::{KubeError, KubeLook, changed_at},
+    remote::kube::{KubeError, KubeLook, LastChange},
 };
 
 /// A ConfigMap, its entry with a YAML text, and the key there that has the endpoint.
@@ -23,8 +23,7 @@ pub struct MapSeen {
     /// Text of the entry.
     pub text: String,
     pub endpoint: Option<ApiEndpoint>,
-    /// Time of its last change, in seconds since the epoch.
-    pub changed: Option<i64>,
+    pub changed: Option<LastChange>,
 }
 
 impl ApiMap {
@@ -51,7 +50,7 @@ impl ApiMap {
         let Some(text) = found["data"][self.entry].as_str() else { return Ok(None) };
         // For kubeadm, an endpoint without a port has that of the apiserver.
         let endpoint = value_of(text, self.key).and_then(|value| ApiEndpoint::read(value, api.route().target.port));
-        Ok(Some(MapSeen { map: self, text: text.to_owned(), endpoint, changed: changed_at(&found) }))
+        Ok(Some(MapSeen { map: self, text: text.to_owned(), endpoint, changed: LastChange::of(&found) }))
     }
 
     /// Those that exist, kubeadm's settings first.

@@ -239,6 +239,9 @@ codes! {
 }
 
 impl Code {
+    /// The findings about clocks, whose severity for a run depends on its [`ClockUse`](crate::inspect::ClockUse).
+    pub const CLOCKS: [Self; 3] = [Self::HostDrift, Self::HostClock, Self::OwnClock];
+
     /// Components that do not work. Each needs only those before it.
     pub const OUTAGES: [Self; 8] = [
         Self::RuntimeDown,

@@ -266,10 +266,10 @@ fn check_own_clock(view: &View<'_>) {
         Code::OwnClock,
         tr!("this machine's clock is {apart} s {way} the hosts' clocks", apart = median.unsigned_abs() / 1000, way),
         trs!(
-            "New certificates are valid from this machine's current time. If its clock is ahead, the hosts \
+            "New certificates get their dates from this machine's clock. If it is more than an hour ahead, the hosts \
              reject them at first."
         ),
-        trs!("Correct this machine's clock before you continue. Check it with `timedatectl`."),
+        trs!("Correct this machine's clock. Check it with `timedatectl`."),
     );
 }
 

@@ -155,11 +155,7 @@ impl<'a> View<'a> {
 
     /// Median difference between the hosts' clocks and the operator's, in milliseconds.
     pub fn median_offset_ms(&self) -> Option<i64> {
-        let mut offsets: Vec<i64> = self.seen.iter().copied().map(|(_, seen)| seen.facts.clock_offset_ms).collect();
-        offsets.sort_unstable();
-        let low = offsets.get(offsets.len().checked_sub(1)? / 2)?;
-        let high = offsets.get(offsets.len() / 2)?;
-        Some(low.midpoint(*high))
+        crate::inspect::clocks::median(self.seen.iter().map(|(_, seen)| seen.facts.clock_offset_ms))
     }
 }
 

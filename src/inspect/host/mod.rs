@@ -12,6 +12,7 @@ mod keys;
 mod kube;
 pub mod kubelet;
 mod layout;
+mod loaded;
 mod looks;
 mod manifests;
 mod mounts;
@@ -31,6 +32,7 @@ pub use control_plane::{CONTROL_PLANE, ControlPlane, read_unit, unit_of};
 pub use etcd::EtcdOnHost;
 pub use kube::{KubeOnHost, inspect_kube};
 pub use layout::HostModel;
+pub use loaded::Modified;
 #[cfg(test)]
 pub(super) use looks::facts_op;
 pub(super) use looks::{needed_programs, usual_looks};

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{Components, EtcdOnHost, KubeOnHost, certificates::is_rotated, kubelet::ApiOfNode};
+use super::{Components, EtcdOnHost, KubeOnHost, Modified, certificates::is_rotated, kubelet::ApiOfNode};
 use crate::inspect::needs::Format;
 use crate::{
     cluster::{HostName, Role},
@@ -149,8 +149,17 @@ impl HostSeen {
 
     /// A file that a running program reads only at its start, and that was written after that.
     pub fn file_not_loaded(&self, program: Program) -> Option<&PathBuf> {
-        // kubelet writes its own kubeconfig, and the start time of a process is not exact.
-        let started = self.components.get(program).filter(|_| program != Program::Kubelet)?.started(&self.facts)? + 2;
+        self.startup_file(program, |modified| modified == Modified::Yes)
+    }
+
+    /// Whether a running program may have missed a change of such a file, so that a repair must restart it.
+    pub fn may_be_outdated(&self, program: Program) -> bool {
+        self.startup_file(program, |modified| modified != Modified::No).is_some()
+    }
+
+    fn startup_file(&self, program: Program, is_wanted: fn(Modified) -> bool) -> Option<&PathBuf> {
+        // kubelet writes its own kubeconfig.
+        let component = self.components.get(program).filter(|_| program != Program::Kubelet)?;
         let needs = self.needs.as_ref()?;
         let mut own = needs.files.iter().filter(|(_, file)| file.readers.contains(&program) && file.damage.is_none());
         let found = own.find(|(path, file)| {
@@ -158,7 +167,7 @@ impl HostSeen {
                 || needs.token_signers.contains(*path)
                 || needs.token_verifiers.contains(*path)
                 || (program == Program::Etcd && needs.is_anchor(path));
-            is_read_once && file.existing().is_some_and(|state| state.changed > started)
+            is_read_once && file.existing().is_some_and(|state| is_wanted(self.modified_since_start(state, component)))
         });
         found.map(|(path, _)| path)
     }

@@ -15,14 +15,12 @@ use crate::{
     },
 };
 
-const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
-
 #[derive(Debug, Default)]
 pub(in crate::inspect) struct ApiState {
     /// Apiservers that are not ready, with the checks that have failed. `None` if one does not answer.
     pub unready: BTreeMap<HostName, Option<String>>,
-    /// When each leader has last renewed its lease, in seconds since the epoch. Old versions have no lease.
-    pub renewed: BTreeMap<Program, i64>,
+    /// Whether each program has a leader. Old versions have no Lease.
+    pub is_led: BTreeMap<Program, bool>,
 }
 
 impl ApiState {
@@ -37,12 +35,6 @@ impl ApiState {
             asking.push(ask_ready(remote, at, give_up.clone()));
         }
         join_all(asking).await.into_iter().flatten().collect()
-    }
-
-    pub async fn read_leases(api: &KubeLook) -> BTreeMap<Program, i64> {
-        let (scheduler, manager) =
-            tokio::join!(read_lease(api, Program::Scheduler), read_lease(api, Program::ControllerManager));
-        scheduler.into_iter().chain(manager).collect()
     }
 }
 
@@ -63,9 +55,4 @@ async fn ask_ready(
         () = give_up => None,
     };
     Some((HostName::new(&at.host), failed))
-}
-
-async fn read_lease(api: &KubeLook, program: Program) -> Option<(Program, i64)> {
-    let lease = api.get(&format!("{LEASES}/{}", program.name())).await.ok()?;
-    Some((program, lease["spec"]["renewTime"].as_str()?.parse::<jiff::Timestamp>().ok()?.as_second()))
 }

@@ -9,12 +9,9 @@ use super::{ApiState, LogLine, Outage, State};
 use crate::cluster::Installed;
 use crate::{
     cluster::{Cluster, Node, Role},
-    inspect::{Component, HostSeen, Observed, Ready, Runs, side_by_side},
+    inspect::{Component, HostSeen, Observed, Ready, Runs, leases::LEADS_FOR, side_by_side},
     remote::{HostReader, Reader, script::processes::Program},
 };
-
-/// Seconds after which a lease has no holder. A leader renews it every 2 s, and clocks can differ.
-const LEASE_ENDS: i64 = 90;
 
 /// Adds the outages and the complaints to each host that could be read. `now` is the operator's clock, in seconds.
 pub(in crate::inspect) async fn add_to(
@@ -29,7 +26,7 @@ pub(in crate::inspect) async fn add_to(
         let is_readable = |seen: &&HostSeen| seen.unread.is_none() && seen.facts.uid == 0;
         let Some(seen) = host.seen.as_ref().ok().filter(is_readable) else { continue };
         if !matches!(node.role, Role::New | Role::Removed) {
-            let now = now.saturating_add(seen.facts.clock_offset_ms / 1000);
+            let now = now.saturating_add(seen.clock_offset());
             let search = Search { cluster, observed, remote, api, node, seen, now, kubelet_journal: OnceCell::new() };
             searches.push(Box::pin(async move { (index, search.run().await) }));
         }
@@ -155,7 +152,7 @@ impl Search<'_> {
         let has_usual_lease = component.flag("leader-elect") != Some("false")
             && !component.flags.keys().any(|flag| flag.starts_with("leader-elect-resource"));
         let is_old = |component: &Component, seen: &HostSeen| {
-            component.started(&seen.facts).is_some_and(|start| self.now.saturating_sub(start) > LEASE_ENDS)
+            component.started(&seen.facts).is_some_and(|start| seen.now().saturating_sub(start) > LEADS_FOR)
         };
         let has_old_apiserver =
             |seen: &HostSeen| seen.components.get(Program::Apiserver).is_some_and(|api| is_old(api, seen));
@@ -174,11 +171,9 @@ impl Search<'_> {
             && manifests.is_none_or(|all| all.broken(program).is_none())
     }
 
-    /// `None` if its lease is unknown. The leader's clock has set the time in it, so the slowest clock of all masters counts.
+    /// `None` if its Lease is unknown.
     fn is_led(&self, program: Program) -> Option<bool> {
-        let slowest = self.masters().map(|seen| seen.facts.clock_offset_ms).min()?;
-        let now = self.now.saturating_sub(self.seen.facts.clock_offset_ms.saturating_sub(slowest) / 1000);
-        Some(now.saturating_sub(*self.api.renewed.get(&program)?) <= LEASE_ENDS)
+        self.api.is_led.get(&program).copied()
     }
 
     fn masters(&self) -> impl Iterator<Item = &HostSeen> {

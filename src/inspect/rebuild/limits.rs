@@ -41,10 +41,8 @@ pub(super) async fn check(
     limits.check_runtime().await?;
     limits.check_host().await?;
     limits.check_endpoints().await?;
-    // New certificates get their dates from this machine's clock.
-    let matters = |finding: &&Finding| match finding.code {
-        Code::HostClock | Code::HostAddress | Code::HostProgramsMissing => finding.host.as_ref() == Some(name),
-        code => code == Code::OwnClock,
+    let matters = |finding: &&Finding| {
+        matches!(finding.code, Code::HostAddress | Code::HostProgramsMissing) && finding.host.as_ref() == Some(name)
     };
     limits.found.extend(checked.observed.findings.iter().flat_map(Finding::with_causes).filter(matters).cloned());
     Ok(limits.found)

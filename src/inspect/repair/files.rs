@@ -11,9 +11,11 @@ use crate::{
     inspect::{
         Checked,
         authorities::keys_beside,
-        needs::{Channel, Damage, Fault, Format, HostNeeds, NeededFile, Needs, Problem, find_faults, token_key},
+        needs::{
+            Channel, Damage, Fault, Format, HostNeeds, NeededFile, Needs, Parsed, Problem, find_faults, token_key,
+        },
     },
-    pki::{CertInfo, PrivateKey},
+    pki::{BACKDATED, CertInfo, PrivateKey},
     remote::{Program, SecretBytes, op::Owner},
 };
 
@@ -33,6 +35,16 @@ pub struct NewFile {
     pub manifest_of: Option<Program>,
     /// Whether its directory is missing. A running container that has mounted the deleted one will not see the new file.
     pub lacks_dir: bool,
+}
+
+impl NewFile {
+    /// Whether it is a certificate or a kubeconfig that has only just been issued, and is not a copy of an older one.
+    pub fn has_new_certificate(&self) -> bool {
+        let parsed =
+            [Format::Certificate, Format::Kubeconfig].map(|one| Parsed::of(self.content.expose(), &[one].into()));
+        let recently = jiff::Timestamp::now().as_second() - 2 * BACKDATED;
+        parsed.iter().flatten().filter_map(|file| file.certs.first()).any(|cert| cert.not_before > recently)
+    }
 }
 
 /// Files that are written together, such as a key and its certificate.

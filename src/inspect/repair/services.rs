@@ -6,7 +6,8 @@ use super::{NewFile, members::has_bad_data};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
-        Checked, Code, Component, Finding, HostSeen, Runs, Subject,
+        Checked, Code, Component, Finding, HostSeen, Modified, Runs, Subject,
+        needs::NeededFile,
         outage::{Cause, Outage, Part, State},
     },
     remote::{Program, etcd::Member},
@@ -100,20 +101,17 @@ pub(super) fn stuck(checked: &Checked) -> Vec<Service> {
             let program = match finding.code {
                 Code::EtcdMemberDown | Code::EtcdMemberUnhealthy | Code::EtcdNoAnswer => Program::Etcd,
                 Code::ApiNoAnswer => Program::Apiserver,
-                Code::ApiSecretsUnreadable if host.seen.file_not_loaded(Program::Apiserver).is_some() => {
-                    Program::Apiserver
-                }
+                Code::ApiSecretsUnreadable if host.seen.may_be_outdated(Program::Apiserver) => Program::Apiserver,
                 Code::NodeNotReady => Program::Kubelet,
                 _ => continue,
             };
             let is_serving = checked.observed.member(&checked.cluster, host.node).is_some_and(Member::in_quorum)
                 || (checked.observed.etcd.is_err()
                     && checked.observed.nodes.is_ok()
-                    && host.seen.file_not_loaded(Program::Etcd).is_none());
+                    && !host.seen.may_be_outdated(Program::Etcd));
             // If no master responds, the fault can be in banister's own access.
-            let has_evidence = finding.host.is_some()
-                || host.seen.file_not_loaded(program).is_some()
-                || host.outages().next().is_some();
+            let has_evidence =
+                finding.host.is_some() || host.seen.may_be_outdated(program) || host.outages().next().is_some();
             if let Some(running) = host.seen.components.get(program).filter(|one| one.is_running())
                 && has_evidence
                 && !(program == Program::Etcd && is_serving)
@@ -142,7 +140,7 @@ pub(super) fn reloads(checked: &Checked) -> Vec<Service> {
 
 fn outdated_on(seen: &HostSeen) -> impl Iterator<Item = &Component> {
     let running = seen.components.running().filter(|one| one.program != Program::Etcd);
-    running.filter(|one| seen.file_not_loaded(one.program).is_some())
+    running.filter(|one| seen.may_be_outdated(one.program))
 }
 
 impl Host<'_> {
@@ -162,7 +160,7 @@ impl Host<'_> {
         if runs && matches!(outage.state, State::NotReady | State::NoLeader) { Kick::Restart } else { Kick::Start }
     }
 
-    fn needed(&self, program: Program, file: &NewFile) -> Option<&crate::inspect::needs::NeededFile> {
+    fn needed(&self, program: Program, file: &NewFile) -> Option<&NeededFile> {
         let needed = self.seen.needs.as_ref().filter(|_| file.host == self.node.name)?.files.get(&file.path)?;
         needed.readers.contains(&program).then_some(needed)
     }
@@ -179,14 +177,12 @@ impl Host<'_> {
         self.needed(program, file).is_some()
     }
 
-    /// Whether a process started after its file became faulty. An older one still has the right content in memory.
+    /// Whether a process may have started after its file became faulty. An older one still has the right content in memory.
     fn has_loaded(&self, program: Program, file: &NewFile) -> bool {
-        let started = self.seen.components.get(program).and_then(|one| one.started(&self.seen.facts));
-        let changed = self
-            .needed(program, file)
-            .filter(|old| old.damage.is_none() && self.is_faulty(&file.path))
-            .and_then(|old| Some(old.existing()?.changed));
-        started.zip(changed).is_some_and(|(started, changed)| changed <= started + 1)
+        let running = self.seen.components.get(program).filter(|one| one.is_running());
+        let faulty = self.needed(program, file).filter(|old| old.damage.is_none() && self.is_faulty(&file.path));
+        let both = running.zip(faulty.and_then(NeededFile::existing));
+        both.is_some_and(|(component, old)| self.seen.modified_since_start(old, component) != Modified::Yes)
     }
 
     /// `None` if the component could not start, even with the new `files`, or if its start would do harm.

@@ -171,13 +171,15 @@ impl Search<'_> {
     fn of_data(&self, source: &Source) -> Candidate {
         let owner = self.survivors.iter().find(|one| source.is_current && source.place.host() == Some(one.host()));
         let etcd = owner.and_then(|one| one.status.map(|status| status.cluster).or(one.stored));
+        // The hosts have dated this data, but this machine has dated the backups that it is compared with.
+        let offset = self.checked.observed.median_clock_offset();
         Candidate {
             name: source.place.to_string(),
             kind: if source.is_current { Kind::Current } else { Kind::Other },
             point: Point {
                 history: History::new(backups::KubeSystem::Unknown, etcd),
                 revision: source.revision(),
-                time: jiff::Timestamp::from_second(source.time()).unwrap_or_default(),
+                time: jiff::Timestamp::from_second(source.time().saturating_sub(offset)).unwrap_or_default(),
             },
             lineage: Lineage::default(),
             is_foreign: !source.is_current && !self.has_own_member(source),

@@ -29,7 +29,9 @@ pub fn of_preflight(checked: &Checked) -> Vec<Finding> {
     // This is only a warning if the member still works.
     let has_moved = |finding: &Finding| finding.code == Code::HostAddressChanged && finding.severity == Severity::Block;
     let kept = all.filter(of_master).filter(|finding| blocks.contains(&finding.code) || has_moved(finding));
-    kept.map(|finding| Finding { severity: Severity::Block, causes: Vec::new(), ..finding.clone() }).collect()
+    let blockers = kept.map(|finding| Finding { severity: Severity::Block, causes: Vec::new(), ..finding.clone() });
+    let clocks = checked.observed.findings.iter().filter(|finding| Code::CLOCKS.contains(&finding.code));
+    blockers.chain(clocks.map(|finding| Finding { severity: Severity::Warn, ..finding.clone() })).collect()
 }
 
 pub(super) async fn check(

@@ -50,6 +50,8 @@ pub struct Agent {
     pub is_outdated: bool,
     /// Creation time in seconds since the epoch.
     pub created: i64,
+    /// `resourceVersion` of its creation.
+    pub version: u64,
     /// ID of its container; empty while it is stopped.
     pub container: String,
     /// Simulated time of the first start of its container.
@@ -76,11 +78,11 @@ impl Agent {
                 "namespace": NAMESPACE,
                 "uid": self.uid,
                 "ownerReferences": [{ "kind": "DaemonSet" }],
-                "resourceVersion": "1",
+                "resourceVersion": self.version.to_string(),
                 "creationTimestamp": rfc3339(self.created),
                 "labels": { "controller-revision-hash": "6f9c8d5d5b", "k8s-app": AGENT, "pod-template-generation": "1" },
             },
-            "spec": { "nodeName": node, "hostNetwork": true, "containers": [{ "name": AGENT }] },
+            "spec": { "nodeName": node, "hostNetwork": true, "containers": [{ "name": AGENT, "readinessProbe": { "periodSeconds": 10 } }] },
             "status": {
                 "phase": phase,
                 "conditions": [{ "type": "Ready", "status": if ready { "True" } else { "False" } }],
@@ -137,6 +139,7 @@ impl Store {
             env: self.agent_env(),
             is_outdated: false,
             created,
+            version: self.version,
             container,
             starts: ready,
             ready: Some(ready),
@@ -231,8 +234,11 @@ pub(super) fn settle(world: &mut World) {
             continue;
         }
         let endpoints = store.endpoints().unwrap_or_default();
+        // The leading controller-manager creates pods through the apiserver of its own master.
+        let master = kube.processes.iter().find(|p| is_controller(p)).and_then(|leader| hosts.get(&leader.host));
+        let created = master.map_or_else(epoch_ms, Host::epoch_ms) / 1000;
         for (node, host) in missing {
-            let agent = store.make_agent(&node, &host, &endpoints, epoch_ms() / 1000, now + AGENT_STARTS);
+            let agent = store.make_agent(&node, &host, &endpoints, created, now + AGENT_STARTS);
             if !takes_name(hosts.get(&host), &node) {
                 agent.ready = None;
             }

@@ -172,6 +172,7 @@ fn create_files(files: &mut Files, has_certificate: bool) {
 pub fn stopped(world: &mut World, name: &HostName) {
     let now = world.clock.now();
     let Some(kubelet) = world.kube.kubelets.remove(name) else { return };
+    world.kube.previous_kubelets.insert(name.clone(), kubelet.since);
     let nodes = world.kube.stores.values_mut().filter_map(|s| s.nodes.get_mut(&kubelet.node));
     nodes.filter(|n| &n.host == name).for_each(|n| n.silent_since = Some(now));
 }

@@ -282,11 +282,14 @@ fn register(world: &mut World, name: &HostName, etcd: u64) {
     let store = world.kube.stores.entry(etcd).or_default();
     let new = || NodeObject::new(&kubelet.node, name, host.address, &kubelet.version, epoch_ms() / 1000);
     let mut node = store.nodes.get(&kubelet.node).cloned().unwrap_or_else(new);
+    // A node stays Ready while its own kubelet restarts.
+    if !store.nodes.contains_key(&kubelet.node) || node.host != *name || node.version.is_empty() {
+        node.registered = now;
+    }
     node.labels.extend(new().labels);
     node.host = name.clone();
     node.address = host.address;
     node.version.clone_from(&kubelet.version);
-    node.registered = now;
     node.silent_since = None;
     store.put_node(node);
 }

@@ -307,7 +307,7 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     process.pid = pid;
     process.phase = Phase::Running(now);
     process.listens = Some(now + wait);
-    process.start = host.ticks();
+    process.start = host.start_ticks();
     if api.is_some() {
         world.kube.kubelet_clients.remove(&host.name);
     }
@@ -332,7 +332,7 @@ fn launch_etcd(world: &mut World, at: usize, now: Duration) {
     }
     let Some(host) = world.hosts.get_mut(&process.host) else { return };
     let pid = host.new_pid();
-    let start = host.ticks();
+    let start = host.start_ticks();
     let image = process.manifest["spec"]["containers"][0]["image"].as_str().unwrap_or_default();
     let launch = Launch {
         host: process.host.clone(),

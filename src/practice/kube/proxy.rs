@@ -88,7 +88,8 @@ pub fn list(world: &World, host: &Host) -> Done {
         Some(unit) => format!("cgroup /system.slice/{unit}.service"),
         None => format!("cgroup /kubepods/burstable/pod{}/{id}\nmount 8:1 /etc/nginx /etc/nginx", &id[..32]),
     };
-    let start = host.ticks().saturating_sub(u64::try_from((host.epoch_ms() - proxy.started) / 10).unwrap_or(0));
+    let age = u64::try_from(host.epoch_ms() / 1000 - proxy.started / 1000).unwrap_or(0);
+    let start = host.start_ticks().saturating_sub(age * 100);
     let title = format!("nginx: master process {executable} {}", args.join(" "));
     Done::out(format!(
         "proxy nginx {pid}\nuid 0\n{place}\nexe {executable}\ncwd /\narg {title}\nstart {start}\nhost 8:1 / /\n"

@@ -5,8 +5,9 @@ use serde_json::{Value, json};
 
 use super::{
     api::{Asked, Reply, parameter},
-    objects::{Store, rfc3339, uid},
-    process::Process,
+    leases,
+    objects::{Store, uid},
+    readiness,
 };
 use crate::practice::world::World;
 
@@ -41,6 +42,9 @@ impl Request<'_> {
                 for (key, value) in labels.split(',').filter_map(|l| l.split_once('=')) {
                     pods.retain(|pod| pod["metadata"]["labels"][key] == value.trim_start_matches('='));
                 }
+                for pod in &mut pods {
+                    readiness::apply(self.world, self.etcd, pod);
+                }
                 Ok(page.reply("PodList", pods))
             }
             ["api", "v1", "namespaces", _, "pods"] => Ok(list("PodList", &[])),
@@ -51,8 +55,16 @@ impl Request<'_> {
                 Ok(Reply::text(200, agent.log(node)))
             }
             ["api", "v1", "namespaces", "default", "endpoints", "kubernetes"] => Ok(self.endpoints()),
-            ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-system", "leases", name] => self.lease(name),
-            ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-node-lease", "leases"] => Ok(self.node_leases()),
+            ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-system", "leases", name] => {
+                let lease = leases::of_leader(self.world, self.etcd, name);
+                lease.map(|lease| Reply::ok(&lease)).ok_or_else(|| Reply::not_found("leases.coordination.k8s.io", name))
+            }
+            ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-system", "leases"] => {
+                Ok(list("LeaseList", &leases::of_leaders(self.world, self.etcd)))
+            }
+            ["apis", "coordination.k8s.io", "v1", "namespaces", leases::OF_NODES, "leases"] => {
+                Ok(list("LeaseList", &leases::of_nodes(self.world, self.etcd)))
+            }
             ["api", "v1", kind @ ("secrets" | "configmaps")] | ["apis", "apps", "v1", kind @ "daemonsets"] => {
                 super::token_controller::fill_secrets(self.world, self.etcd, self.now);
                 self.list(kind, &format!("/{kind}"))
@@ -185,33 +197,6 @@ impl Request<'_> {
             "kind": "Endpoints", "apiVersion": "v1", "metadata": { "name": "kubernetes", "namespace": "default" },
             "subsets": [{ "addresses": addresses, "ports": [{ "name": "https", "port": 6443, "protocol": "TCP" }] }]
         }))
-    }
-
-    /// Lease of a component. The first of its processes is the leader.
-    fn lease(&self, name: &str) -> Result<Reply, Reply> {
-        let now = self.world.clock.now();
-        let serves = |p: &&Process| p.program() == name && p.serves(now);
-        let leader = self.world.kube.processes.iter().find(serves);
-        let holder = leader.and_then(|p| self.world.kube.kubelets.get(&p.host));
-        let holder = holder.ok_or_else(|| Reply::not_found("leases.coordination.k8s.io", name))?;
-        Ok(Reply::ok(&json!({
-            "kind": "Lease", "apiVersion": "coordination.k8s.io/v1", "metadata": { "name": name, "namespace": "kube-system" },
-            "spec": { "holderIdentity": holder.node, "leaseDurationSeconds": 15, "renewTime": rfc3339(self.now) }
-        })))
-    }
-
-    /// Only restored data has them: each is old until its kubelet reaches this etcd.
-    fn node_leases(&mut self) -> Reply {
-        let Some(restored) = self.store().restored else { return list("LeaseList", &[]) };
-        let nodes: Vec<_> = self.store().nodes.values().cloned().collect();
-        let mut leases = Vec::new();
-        for node in nodes {
-            let is_own = self.world.kube.kubelets.get(&node.host).is_some_and(|kubelet| kubelet.node == node.name);
-            let reports = is_own && super::kubelet::reached_by(self.world, &node.host) == Some(self.etcd);
-            let renewed = if reports { self.now } else { restored - 3600 };
-            leases.push(json!({ "metadata": { "name": node.name }, "spec": { "renewTime": rfc3339(renewed) } }));
-        }
-        list("LeaseList", &leases)
     }
 
     /// Reads an object. Fails if another apiserver has encrypted it with a key that this one lacks.

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use super::{complaints, docker, kubeadm, kubelet, objects, packages, process, proxy};
+use super::{complaints, docker, kubeadm, kubelet, leases, objects, packages, process, proxy};
 use crate::{
     cluster::HostName,
     formats::flags::flag,
@@ -26,6 +26,10 @@ pub struct Kube {
     pub busy_kubelets: BTreeSet<HostName>,
     /// Hosts whose kubelet has a serving certificate. Making a key for each of 1000 nodes is slow.
     pub serving_kubelets: BTreeSet<HostName>,
+    /// The simulated start time of the last kubelet that has stopped on each host.
+    pub previous_kubelets: BTreeMap<HostName, Duration>,
+    /// The last renewal of each Lease, by the ID of its etcd cluster and its name.
+    pub(super) leases: BTreeMap<(u64, String), leases::Renewal>,
     /// Processes of static pods, including those that are starting or ending.
     pub processes: Vec<process::Process>,
     /// Objects in the API, by the ID of the etcd cluster that stores them.

@@ -17,7 +17,7 @@ pub use config::read_kubeconfig;
 pub use error::KubeError;
 pub use evictable::Evictable;
 pub use health::Health;
-pub use objects::{DaemonSet, Node, Pod, Secret, Taint};
+pub use objects::{DaemonSet, LastChange, Node, Pod, Secret, Taint};
 pub(crate) use objects::{bytes, changed_at, encoded};
 pub use pages::Listing;
 

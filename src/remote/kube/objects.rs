@@ -57,18 +57,46 @@ pub struct Pod {
     pub state: String,
     /// Creation time in seconds since the epoch, by the apiserver's clock; 0 if unknown.
     pub created: i64,
+    /// Its `resourceVersion`, which also rises when its status changes; 0 if unknown.
+    pub version: u64,
     /// Highest restart count among the containers.
     pub restarts: u64,
     /// Container ids by container name, without the prefix of the runtime (`docker://`).
     pub containers: BTreeMap<String, String>,
 }
 
+/// The last change of an object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LastChange {
+    /// In seconds since the epoch, by the clock of the apiserver that stored it.
+    pub time: i64,
+    version: u64,
+}
+
+impl LastChange {
+    /// `None` if the API does not record it.
+    pub fn of(object: &Value) -> Option<Self> {
+        Some(Self { time: changed_at(object)?, version: version(object) })
+    }
+
+    /// Whether it was made after a pod was created. Different apiservers can have set the two times, so within the `spread`
+    /// of their clocks, the order of the writes to etcd decides.
+    pub fn follows(self, pod: &Pod, spread: i64) -> bool {
+        // Both times and the spread are rounded to seconds.
+        if self.time.abs_diff(pod.created) > spread.unsigned_abs() + 2 {
+            pod.created < self.time
+        } else {
+            pod.version < self.version
+        }
+    }
+}
+
 /// A Secret; its values are never shown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Secret {
     pub resource_version: String,
-    /// Time of the last change in seconds since the epoch; `None` if the API does not record it.
-    pub changed: Option<i64>,
+    /// `None` if the API does not record it.
+    pub changed: Option<LastChange>,
     /// Decoded values.
     pub data: BTreeMap<String, SecretBytes>,
 }
@@ -137,6 +165,7 @@ impl Pod {
                 waiting.or(status["phase"].as_str()).unwrap_or("unknown")
             }),
             created: epoch(&meta["creationTimestamp"]).unwrap_or(0),
+            version: version(value),
             restarts: containers().filter_map(|c| c["restartCount"].as_u64()).max().unwrap_or(0),
             containers: containers().filter_map(id).collect(),
         })
@@ -158,7 +187,7 @@ impl KubeLook {
         let data = strings(&found["data"]).into_iter().map(decode).collect::<Option<_>>();
         let data = data.ok_or_else(|| self.unreadable(path, trs!("a value is not valid base64").into()))?;
         let resource_version = text(&found["metadata"]["resourceVersion"]);
-        Ok(Some(Secret { resource_version, changed: changed_at(&found), data }))
+        Ok(Some(Secret { resource_version, changed: LastChange::of(&found), data }))
     }
 
     pub async fn daemon_set(&self, namespace: &str, name: &str) -> Result<Option<DaemonSet>, KubeError> {
@@ -239,6 +268,10 @@ impl KubeApi {
 }
 
 /// Parses an RFC 3339 time into seconds since the epoch.
+fn version(object: &Value) -> u64 {
+    object["metadata"]["resourceVersion"].as_str().and_then(|version| version.parse().ok()).unwrap_or(0)
+}
+
 fn epoch(value: &Value) -> Option<i64> {
     value.as_str()?.parse::<jiff::Timestamp>().ok().map(jiff::Timestamp::as_second)
 }

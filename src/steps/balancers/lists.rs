@@ -21,12 +21,11 @@ pub struct Outdated {
 
 /// A reload for a haproxy whose file was changed after its start, for example by hand.
 async fn find_unloaded(cx: &Ctx, setup: &Setup) -> Result<Option<ListEdit>> {
-    let boot = cx.observed.host(&setup.host).map_or(0, |seen| seen.facts.boot);
-    if boot == 0 || !setup.is_running() || setup.program() != Program::Haproxy {
+    if !setup.is_running() || setup.program() != Program::Haproxy {
         return Ok(None);
     }
     let states = cx.on(&setup.host).stat_all(setup.files().map(|(path, _)| path.to_owned()).collect()).await?;
-    let newer = setup.files().zip(states).find(|(_, state)| setup.is_older_than(state, boot));
+    let newer = setup.files().zip(states).find(|(_, state)| setup.is_older_than(state, &cx.observed));
     Ok(newer.map(|((path, text), _)| ListEdit::unchanged(setup, path, text)))
 }
 

@@ -46,7 +46,12 @@ impl StepOn<Cluster> for Controllers {
             time(&template["metadata"]["annotations"][RESTARTED]).or(time(&found["metadata"]["creationTimestamp"]));
         let changed = api.find(&cx.calico().configmap_path()).await?.as_ref().and_then(changed_at);
         let changed = changed.and_then(|second| jiff::Timestamp::from_second(second).ok());
-        Ok(Deployment { at, uses_list, behind: if uses_list && started < changed { changed } else { None } })
+        // This step copies the time of the list. Any other time can come from a master whose clock is ahead.
+        let spread = cx.observed.clock_spread(&cx.cluster);
+        let is_newer = |list: &jiff::Timestamp| {
+            started.is_none_or(|pods| pods != *list && pods.as_second() < list.as_second() + spread)
+        };
+        Ok(Deployment { at, uses_list, behind: changed.filter(|list| uses_list && is_newer(list)) })
     }
 
     fn follows(&self, _: &Ctx, seen: &Deployment) -> bool {

@@ -2,6 +2,7 @@
 
 use crate::{
     actions::kube::{Pods, RollPods, stale_pods},
+    inspect::HostSeen,
     remote::kube::{ApiAt, KubeLook, Pod},
     steps::{clients::offline::Offline, prelude::*},
 };
@@ -46,7 +47,9 @@ impl StepOn<Cluster> for RestartPods {
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let (at, api) = cx.kube().await?;
-        let pods = stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts(), &self.offline.addresses).await?;
+        let spread = cx.observed.clock_spread(&cx.cluster);
+        let pods =
+            stale_pods(&cx.remote, &api, &cx.calico(), &cx.node_hosts(), &self.offline.addresses, spread).await?;
         Ok(CalicoPods { at, api, pods })
     }
 
@@ -105,7 +108,9 @@ impl StepOn<Cluster> for RestartPods {
         // These do not block: pods of new masters, and pods that are terminating or starting after an interrupted run.
         // The step waits for them before it restarts another pod.
         let new: Vec<_> = self.list.new.iter().map(|n| cx.cluster.node_name(n)).collect();
-        let now = jiff::Timestamp::now().as_second();
+        // Any master can have dated a pod, so the slowest clock counts.
+        let now =
+            cx.answering().filter_map(|master| cx.observed.host(&master.name)).map(HostSeen::now).min().unwrap_or(0);
         let patience = i64::try_from(POD.as_secs()).unwrap_or(i64::MAX);
         let coming = |p: &Pod| p.ending || now.saturating_sub(p.created) < patience;
         let stale = if repairs(cx) { &[] } else { pods.stale.as_slice() };

@@ -9,7 +9,7 @@ use crate::{
         restart::Daemon,
     },
     cluster::OnHost,
-    inspect::nodes::Ready,
+    inspect::{leases::OF_NODES, nodes::Ready},
     remote::script::processes::Program,
     steps::prelude::*,
 };
@@ -26,7 +26,7 @@ pub(in crate::steps) fn restart_in_batches<T>(
     let mut names = Vec::new();
     for batch in cx.cluster.in_batches(all, |one| daemon(one).host.clone()) {
         if let Some(api) = faults::any_api(cx).filter(|_| !names.is_empty()) {
-            plan.wait(LeasesRenewed { api, namespace: "kube-node-lease", names }, SETTLES);
+            plan.wait(LeasesRenewed::new(api, OF_NODES, names), SETTLES);
         }
         names = must_report(cx, &batch, daemon);
         plan.batch(batch, &add);

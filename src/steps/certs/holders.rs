@@ -8,13 +8,14 @@ use serde_json::Value;
 use super::{
     faults,
     hosts::{is_outage, stat_renewed},
+    outdated::{Listing, Outdated},
     self_signed::is_made_by_kubelet,
 };
 use crate::{
     actions::restart_in_pod::RestartInPod,
     cluster::Role,
     formats::yaml,
-    inspect::{HostSeen, Manifests, Runs, is_rotated, side_by_side},
+    inspect::{HostSeen, Manifests, Runs, is_rotated, side_by_side, transition::ProcessId},
     remote::{
         Reader,
         script::{
@@ -124,10 +125,18 @@ pub(in crate::steps) async fn find(cx: &Ctx, remote: &Reader, node: &Node, files
     Ok(found)
 }
 
-async fn stale_on(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Result<Vec<Holding>> {
+async fn stale_on(
+    cx: &Ctx,
+    remote: &Reader,
+    node: &Node,
+    seen: &HostSeen,
+    outdated: &Outdated,
+) -> Result<Vec<Holding>> {
     let leaves = seen.readable_certificates().filter(|(path, cert)| !cert.is_ca && !is_made_by_kubelet(path, cert));
     let leaves: Vec<_> = leaves.map(|(path, _)| path.clone()).collect::<BTreeSet<_>>().into_iter().collect();
     let mut found = find(cx, remote, node, &leaves).await?;
+    let identity = |process: &Holder| ProcessId { pid: process.pid, start: process.start };
+    let earlier = outdated.earlier(node, seen, Listing::Holders, found.iter().map(|one| identity(&one.process)));
     if found.is_empty() {
         return Ok(found);
     }
@@ -135,11 +144,11 @@ async fn stale_on(cx: &Ctx, remote: &Reader, node: &Node, seen: &HostSeen) -> Re
     // A program that reads kubelet's own files must expect new ones.
     files.retain(|(file, is_renewed)| *is_renewed || !is_rotated(&file.path));
     for Holding { process, files: held, .. } in &mut found {
-        let started = seen.facts.boot.saturating_add_unsigned(process.start / 100);
-        let is_new = |file: &FileState| {
-            started + 1 < file.changed || process.holds.get(&file.path) == Some(&Hold::MountsReplaced)
+        let is_new = |file: &FileState, is_renewed| {
+            earlier.predates(identity(process), file, is_renewed)
+                || process.holds.get(&file.path) == Some(&Hold::MountsReplaced)
         };
-        held.retain(|path| files.iter().any(|(file, _)| file.path == *path && is_new(file)));
+        held.retain(|path| files.iter().any(|(file, is_renewed)| file.path == *path && is_new(file, *is_renewed)));
     }
     found.retain(|holding| !holding.files.is_empty());
     Ok(found)
@@ -150,8 +159,9 @@ pub(in crate::steps) async fn find_stale(
     cx: &Ctx,
     remote: &Reader,
     hosts: &[(&Node, HostSeen)],
+    outdated: &Outdated,
 ) -> Result<Vec<Holding>> {
-    let reads = hosts.iter().map(|(node, seen)| stale_on(cx, remote, node, seen));
+    let reads = hosts.iter().map(|(node, seen)| stale_on(cx, remote, node, seen, outdated));
     side_by_side(reads).try_concat().await
 }
 

@@ -4,7 +4,7 @@ use futures::TryStreamExt as _;
 
 use crate::{
     cluster::Role,
-    inspect::{Code, HostSeen, inspect_host, is_rotated, side_by_side},
+    inspect::{Code, HostSeen, Observed, inspect_host, is_rotated, side_by_side},
     pki::CertInfo,
     remote::{Reader, script::processes::Program},
     steps::prelude::*,
@@ -39,9 +39,17 @@ impl DueWithin {
 
     /// Whether the preflight check has found a certificate to renew.
     pub fn has_any(self, cx: &Ctx) -> bool {
-        let mut hosts = cx.cluster.hosts().filter_map(|node| cx.observed.host(&node.name));
-        let is_due = |cert: &CertInfo| !cert.is_ca && self.includes(cert);
-        hosts.any(|seen| seen.lost_kubelet_cert.is_some() || seen.readable_certificates().any(|(_, cert)| is_due(cert)))
+        cx.cluster.hosts().filter_map(|node| cx.observed.host(&node.name)).any(|seen| self.has_any_on(seen, now()))
+    }
+
+    /// The same by a clock that is `offset` seconds ahead of this machine's.
+    pub fn has_any_in(self, observed: &Observed, offset: i64) -> bool {
+        observed.hosts.iter().flat_map(|host| &host.seen).any(|seen| self.has_any_on(seen, now() + offset))
+    }
+
+    fn has_any_on(self, seen: &HostSeen, time: i64) -> bool {
+        let is_due = |cert: &CertInfo| !cert.is_ca && self.days().is_none_or(|days| cert.days_left(time) < days);
+        seen.lost_kubelet_cert.is_some() || seen.readable_certificates().any(|(_, cert)| is_due(cert))
     }
 }
 

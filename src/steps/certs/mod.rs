@@ -10,6 +10,7 @@ pub(super) mod holders;
 pub mod hosts;
 pub mod identity;
 mod lost;
+pub mod outdated;
 pub mod reach;
 mod readers;
 pub(super) mod reissue;

@@ -2,11 +2,12 @@
 //! It does not matter which program has renewed the files.
 
 use super::{
-    hosts::{is_outage, now, stat_renewed},
+    hosts::{is_outage, stat_renewed},
+    outdated::Outdated,
     self_signed::is_made_by_kubelet,
 };
 use crate::{
-    inspect::{Component, HostSeen, certificates_of, is_rotated},
+    inspect::{Component, HostSeen, certificates_of, is_rotated, transition::ProcessId},
     remote::{Reader, script::processes::Program},
     steps::prelude::*,
 };
@@ -51,22 +52,20 @@ pub(super) async fn startup_files(
     Ok(used.filter(|path| !reloads || component.mounts_alone(path)).cloned().collect())
 }
 
-/// Whether a process started before a file changed. The time of the boot is rounded down, so a second is no difference.
-pub(super) fn is_older(seen: &HostSeen, component: &Component, file: &FileState) -> bool {
-    file.kind == FileKind::File && component.started(&seen.facts).is_some_and(|started| started + 1 < file.changed)
-}
-
 pub(super) async fn is_stale(
     cx: &Ctx,
     remote: &Reader,
     node: &Node,
     seen: &HostSeen,
     component: &Component,
+    outdated: &Outdated,
 ) -> Result<bool> {
+    let Some(process) = ProcessId::of(component) else { return Ok(false) };
+    let earlier = outdated.components(node, seen);
     let files = stat_renewed(cx, &node.name, startup_files(remote, node, seen, component).await?).await?;
     // kubelet knows the certificates that it has written itself.
     let mut foreign = files.iter().filter(|(file, is_renewed)| *is_renewed || !is_rotated(&file.path));
-    Ok(foreign.any(|(file, _)| is_older(seen, component, file)))
+    Ok(foreign.any(|(file, is_renewed)| earlier.predates(process, file, *is_renewed)))
 }
 
 /// Whether this is still the apiserver that has connected to the kubelets with an expired certificate. It reloads the file,
@@ -75,8 +74,7 @@ pub(super) fn keeps_expired_connections(cx: &Ctx, node: &Node, component: &Compo
     let Some((before, file)) = cx.observed.host(&node.name).zip(component.file("kubelet-client-certificate")) else {
         return false;
     };
-    let identity = |one: &Component| one.process.as_ref().map(|process| (process.pid, process.start));
     !is_outage(cx)
-        && before.components.running().any(|old| identity(old) == identity(component))
-        && before.readable_certificates().any(|(path, cert)| *path == file && cert.not_after < now())
+        && before.components.running().any(|old| ProcessId::of(old) == ProcessId::of(component))
+        && before.readable_certificates().any(|(path, cert)| *path == file && cert.not_after < before.now())
 }

@@ -9,6 +9,7 @@ use super::{
     holders::{self, Holding},
     hosts::{DueWithin, is_outage, now, read_hosts},
     identity::is_short_lived,
+    outdated::Outdated,
     reach::Before,
     readers::startup_files,
 };
@@ -31,6 +32,7 @@ pub struct Renew {
     pub due: DueWithin,
     pub foreign: Foreign,
     pub before: Before,
+    pub outdated: Outdated,
 }
 
 /// `None` keeps the lifetime of the old certificate.
@@ -144,6 +146,11 @@ impl StepOn<Cluster> for Renew {
             None if seen.left.is_empty() => Probe::Todo(trs!("no certificate can be read").into()),
             None => Probe::Blocked(seen.left.clone()),
         }
+    }
+
+    async fn verify(&self, _: &Ctx, _: &Cluster, _: Certificates, found: String) -> Result<Vec<String>> {
+        self.outdated.note_write();
+        Ok(vec![found])
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Certificates, plan: &mut Plan) -> Result<()> {

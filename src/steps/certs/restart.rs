@@ -7,21 +7,26 @@ use super::{
     batches::restart_in_batches,
     controllers, faults,
     holders::{self, Holding},
-    hosts::{DueWithin, is_outage, now, read_hosts},
+    hosts::{DueWithin, is_outage, read_hosts},
+    outdated::Outdated,
     reach::Before,
-    readers::{is_older, is_stale, keeps_expired_connections},
+    readers::{is_stale, keeps_expired_connections},
     self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
 };
 use crate::{
     actions::{
-        Observer,
-        conditions::{CertsServed, LeasesRenewed, NodesReady, SETTLES, ServedFrom},
+        conditions::{CertsServed, LeasesRenewed, NodesReady, SETTLES, ServedFrom, not_renewed},
         restart::{Daemon, RestartIdle},
         wait::Condition,
     },
     cluster::{Ports, Role},
-    inspect::{Component, HostSeen, Ready, SOON_DAYS, api_in, kubelet::bound_address},
-    remote::{Reader, Target, script::processes::Program},
+    inspect::{
+        Component, HostSeen, Ready, SOON_DAYS, api_in,
+        kubelet::bound_address,
+        leases::{Leaders, OF_LEADERS, OF_NODES},
+        transition::ProcessId,
+    },
+    remote::{Reader, Target, kube::KubeLook, script::processes::Program},
     steps::prelude::*,
 };
 
@@ -31,16 +36,15 @@ pub const REST: About = About::new("certs.restart", Risk::Disruptive, EtcdNeed::
 /// Restarts kubelets, apiservers that cannot continue, and other static pods: one of them can hold the address of the API.
 pub struct RestartNodes {
     pub due: DueWithin,
+    pub outdated: Outdated,
 }
 
 /// Restarts all other components, and checks the certificate of each port, the Leases and the connections to the kubelets.
 pub struct RestartRest {
     pub due: DueWithin,
     pub before: Before,
+    pub outdated: Outdated,
 }
-
-/// Seconds after which a Lease of the controller-manager or the scheduler has no holder, even if the clocks differ.
-const LEASE_LASTS: i64 = 60;
 
 /// A component that must restart.
 struct Stale {
@@ -107,16 +111,18 @@ async fn kubelet_restart(
     remote: &Reader,
     node: &Node,
     seen: &HostSeen,
-    due: DueWithin,
+    RestartNodes { due, outdated }: &RestartNodes,
 ) -> Result<Option<Stale>> {
+    // This also remembers the other components of the host, before the first of them restarts.
+    let earlier = outdated.components(node, seen);
     if faults::stays_down(cx, node, Program::Kubelet) {
         return Ok(None);
     }
     let backup = self_signed::backup(cx, node).await?;
-    let pair = DuePair::find(cx, remote, node, seen, &backup, due).await?;
+    let pair = DuePair::find(cx, remote, node, seen, &backup, *due).await?;
     if let Some(kubelet) = kubelet_of(seen) {
-        let is_old =
-            pair.is_some() || is_older(seen, kubelet, &backup) || is_stale(cx, remote, node, seen, kubelet).await?;
+        let has_lost_pair = ProcessId::of(kubelet).is_some_and(|process| earlier.predates(process, &backup, false));
+        let is_old = pair.is_some() || has_lost_pair || is_stale(cx, remote, node, seen, kubelet, outdated).await?;
         let daemon = if is_old { cx.daemon(node, kubelet) } else { None };
         return Ok(daemon.map(|daemon| Stale { daemon, pair }));
     }
@@ -137,15 +143,16 @@ async fn find_stale(
     hosts: &[(&Node, HostSeen)],
     programs: &[Program],
     days: i64,
+    outdated: &Outdated,
 ) -> Result<Vec<Stale>> {
     let mut checks = Vec::new();
     for program in programs {
         for (node, seen) in hosts {
             for component in seen.components.running().filter(|c| c.program == *program) {
                 checks.push(async move {
-                    let is_old = component.loopback_days(&seen.facts, now()).is_some_and(|left| left < days)
+                    let is_old = component.loopback_days(&seen.facts, seen.now()).is_some_and(|left| left < days)
                         || keeps_expired_connections(cx, node, component)
-                        || is_stale(cx, remote, node, seen, component).await?;
+                        || is_stale(cx, remote, node, seen, component, outdated).await?;
                     Result::<_>::Ok(if is_old { faults::restartable(cx, node, component) } else { None })
                 });
             }
@@ -184,10 +191,11 @@ impl StepOn<Cluster> for RestartNodes {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
-        let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen, self.due)));
-        let apiservers = find_stale(cx, remote, &hosts, &[Program::Apiserver], 0);
+        let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen, self)));
+        let apiservers = find_stale(cx, remote, &hosts, &[Program::Apiserver], 0, &self.outdated);
         let (kubelets, apiservers, mut pods) =
-            tokio::try_join!(kubelets, apiservers, holders::find_stale(cx, remote, &hosts))?;
+            tokio::try_join!(kubelets, apiservers, holders::find_stale(cx, remote, &hosts, &self.outdated))?;
+        self.outdated.let_files_age().await;
         let mut nodes = Vec::new();
         let mut cut_off = Vec::new();
         for ((node, seen), restart) in hosts.iter().zip(&kubelets) {
@@ -268,7 +276,7 @@ impl StepOn<Cluster> for RestartNodes {
         plan.wait(seen.goal, SETTLES);
         // Without a controller-manager, a silent node stays Ready.
         if !names.is_empty() {
-            plan.wait(LeasesRenewed { api, namespace: "kube-node-lease", names }, SETTLES);
+            plan.wait(LeasesRenewed::new(api, OF_NODES, names), SETTLES);
         }
         Ok(())
     }
@@ -311,7 +319,18 @@ fn leaders(cx: &Ctx) -> Option<LeasesRenewed> {
     };
     let programs = [Program::ControllerManager, Program::Scheduler].into_iter().filter(must_lead);
     let names = programs.map(|program| program.name().to_owned()).collect();
-    Some(LeasesRenewed { api: faults::any_api(cx)?, namespace: "kube-system", names })
+    Some(LeasesRenewed::new(faults::any_api(cx)?, OF_LEADERS, names))
+}
+
+/// Describes those of the `wanted` programs that have no leader now.
+async fn leaderless(cx: &Ctx, wanted: &LeasesRenewed) -> Vec<String> {
+    let api = match KubeLook::open(&cx.remote, &wanted.api).await {
+        Ok(api) => api,
+        Err(why) => return vec![why.to_string()],
+    };
+    let is_led = Leaders::read(&api).await.judge(&api, &cx.cluster, &cx.observed).await;
+    let lacks_leader = |name: &&String| is_led.iter().any(|(program, is_led)| program.name() == *name && !is_led);
+    wanted.names.iter().filter(lacks_leader).map(|name| not_renewed(name)).collect()
 }
 
 /// Ports of a component, each with the file of its certificate.
@@ -331,14 +350,14 @@ fn served(cx: &Ctx, node: &Node, component: &Component) -> Vec<ServedFrom> {
     ports.iter().filter(|(port, _)| component.listens_on(*port)).filter_map(with_file).collect()
 }
 
-/// kubelet's port, if its process has made the certificate. An older file can be a leftover.
-fn served_by_kubelet(node: &Node, seen: &HostSeen) -> Option<ServedFrom> {
+/// kubelet's port, if this procedure has replaced its self-signed certificate. Any other such file can be a leftover.
+async fn served_by_kubelet(cx: &Ctx, node: &Node, seen: &HostSeen) -> Result<Option<ServedFrom>> {
     let port = Target { address: node.address, port: 10250 };
-    let kubelet = kubelet_of(seen).filter(|kubelet| kubelet.listens_on(port.port))?;
-    let (file, cert) = seen.readable_certificates().find(|(path, cert)| is_made_by_kubelet(path, cert))?;
-    // It is valid from an hour before it was made.
-    let is_current = cert.not_before + 3600 >= kubelet.started(&seen.facts)?;
-    is_current.then(|| ServedFrom { host: node.name.clone(), port, file: file.clone() })
+    let listens = kubelet_of(seen).is_some_and(|kubelet| kubelet.listens_on(port.port));
+    let made = seen.readable_certificates().find(|(path, cert)| is_made_by_kubelet(path, cert));
+    let Some((file, _)) = made.filter(|_| listens) else { return Ok(None) };
+    let is_replaced = self_signed::backup(cx, node).await?.kind == FileKind::File;
+    Ok(is_replaced.then(|| ServedFrom { host: node.name.clone(), port, file: file.clone() }))
 }
 
 impl StepOn<Cluster> for RestartRest {
@@ -349,11 +368,11 @@ impl StepOn<Cluster> for RestartRest {
         let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
         let programs = [Program::ControllerManager, Program::Scheduler, Program::Proxy, Program::Apiserver];
-        let restarts = find_stale(cx, remote, &hosts, &programs, SOON_DAYS).await?;
+        let restarts = find_stale(cx, remote, &hosts, &programs, SOON_DAYS, &self.outdated).await?;
         let mut ports = Vec::new();
         for (node, seen) in hosts.iter().filter(|(node, _)| !faults::is_api_broken(cx, node)) {
             ports.extend(seen.components.running().flat_map(|component| served(cx, node, component)));
-            if let Some((mut served, kubelet)) = served_by_kubelet(node, seen).zip(kubelet_of(seen)) {
+            if let Some((mut served, kubelet)) = served_by_kubelet(cx, node, seen).await?.zip(kubelet_of(seen)) {
                 // On a host of etcd alone, it listens only on loopback.
                 served.port.address = bound_address(remote, &node.name, kubelet).await?.unwrap_or(node.address);
                 ports.push(served);
@@ -361,9 +380,8 @@ impl StepOn<Cluster> for RestartRest {
         }
         let mut pending = Pending::new(cx, restarts, Vec::new(), CertsServed(ports)).await?;
         if pending.restarts.is_empty() && pending.missing.is_empty() {
-            let observer = Observer::silent(&cx.remote, &cx.etcd);
             if let Some(leaders) = leaders(cx) {
-                pending.missing = leaders.check(&observer, &mut Some(now() - LEASE_LASTS)).await?;
+                pending.missing = leaderless(cx, &leaders).await;
             }
             let reached = self.before.compare(cx).await;
             pending.missing.extend(reached.missing);

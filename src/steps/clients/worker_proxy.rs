@@ -208,10 +208,9 @@ impl Worker<'_> {
             ));
         }
         let file = cx.on(host).stat(path).await?;
-        let boot = cx.observed.host(host).map_or(0, |seen| seen.facts.boot);
         let behind = found
             .setup
-            .is_older_than(&file, boot)
+            .is_older_than(&file, &cx.observed)
             .then(|| tr!("{name} has not reloaded its configuration since the last change", name));
         let mut balancer = found.setup.balancer;
         balancer.files.retain(|file| balancer.program == Program::Haproxy || file.on_host == path);

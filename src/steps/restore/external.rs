@@ -102,7 +102,7 @@ impl StepOn<Cluster> for StartMasters {
             plan.add(TestWrite(api.clone()));
             // The controllers would evict the pods of a Node whose restored Lease is old.
             let kubelets = cluster.workers.iter().filter_map(|node| KubeletIdentity::of(&cx.observed, node)).collect();
-            plan.add(AwaitKubelets(KubeletsReport { api, kubelets, since: self.0.began }));
+            plan.add(AwaitKubelets(KubeletsReport { api, kubelets, restored_at: self.0.record.revision }));
         }
         for master in &self.0.served {
             plan.add(launch(master, &[Program::ControllerManager, Program::Scheduler]));

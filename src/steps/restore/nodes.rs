@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
-use serde_json::Value;
-
 use super::{parts::has_api, roles::find_unregistered};
 use crate::{
     actions::{
         kube::DeleteNode,
         restore::{RegisterEarly, RegisterMaster},
     },
-    inspect::restore::{NodesByName, Recovery, nodes_by_name},
+    inspect::{
+        leases::{Lease, OF_NODES},
+        restore::{NodesByName, Recovery, nodes_by_name},
+    },
     remote::{
         clean,
         kube::{self, ApiAt, KubeLook},
@@ -22,8 +23,6 @@ pub const ABOUT: About = About::new("restore.nodes", Risk::Disruptive, EtcdNeed:
 
 /// Earlier versions had this step for a rebuilt master, so their run logs can name it.
 pub const REBUILT_ROLE: About = About::new("rebuild.role", Risk::Reversible, EtcdNeed::NotNeeded);
-
-const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
 
 pub struct UpdateNodes(pub Arc<Recovery>);
 
@@ -45,7 +44,7 @@ pub(super) async fn register_early(cx: &Ctx, recovery: &Recovery) -> Result<Regi
     find_unregistered(cx, recovery, &at, &api, &nodes_by_name(&api).await?).await.map(RegisterEarly)
 }
 
-/// The Nodes of masters that no longer exist. A Node whose kubelet has reported since the restore began is in use.
+/// The Nodes of masters that no longer exist. A Node whose kubelet has reported since the restore is in use.
 pub(super) async fn find_obsolete(
     cx: &Ctx,
     recovery: &Recovery,
@@ -60,13 +59,9 @@ pub(super) async fn find_obsolete(
     if obsolete.is_empty() {
         return Ok(obsolete);
     }
-    let is_renewed = |lease: &&Value| {
-        let renewed = lease["spec"]["renewTime"].as_str().and_then(|time| time.parse::<jiff::Timestamp>().ok());
-        renewed.is_some_and(|time| time.as_second() >= recovery.began)
-    };
-    let leases = api.find(LEASES).await?.unwrap_or_default();
-    for lease in leases["items"].as_array().into_iter().flatten().filter(is_renewed) {
-        obsolete.retain(|node| lease["metadata"]["name"] != node.name);
+    let names: Vec<_> = obsolete.iter().map(|node| node.name.clone()).collect();
+    for lease in Lease::list(api, OF_NODES, &names).await? {
+        obsolete.retain(|node| node.name != lease.name || !lease.is_newer_than(recovery.record.revision));
     }
     Ok(obsolete)
 }

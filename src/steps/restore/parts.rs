@@ -101,6 +101,7 @@ pub(super) fn kubelets(cx: &Ctx, recovery: &Recovery, serving: &[Survivor]) -> O
         cx.cluster.workers.iter().filter(|node| runs(node) && !recovery.has_expired_kubelet(&cx.observed, node));
     let hosts = serving.iter().filter(|one| one.has_apiserver()).map(|one| &one.node).chain(workers);
     let kubelets = hosts.filter_map(|node| KubeletIdentity::of(&cx.observed, node)).collect();
-    let report = KubeletsReport { api: cx.api_at(&recovery.first().node), kubelets, since: recovery.began };
+    let report =
+        KubeletsReport { api: cx.api_at(&recovery.first().node), kubelets, restored_at: recovery.record.revision };
     recovery.has_endpoint(serving).then_some(report)
 }

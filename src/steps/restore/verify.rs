@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use super::parts::kubelets;
 use crate::{
-    actions::{
-        Observer,
-        conditions::{LeasesRenewed, SETTLES},
-        wait::Condition,
+    actions::conditions::{LeasesRenewed, SETTLES},
+    inspect::{
+        leases::OF_LEADERS,
+        restore::{KubeletIdentity, Recovery, nodes_by_name},
     },
-    inspect::restore::{KubeletIdentity, Recovery, nodes_by_name},
     remote::{kube::KubeLook, script::processes::Program},
     steps::{prelude::*, safety::unhealthy},
 };
@@ -28,7 +27,12 @@ impl Verify {
     /// On some layouts, the controllers use the endpoint, too.
     fn controllers(&self, cx: &Ctx) -> Option<LeasesRenewed> {
         let names = [Program::ControllerManager, Program::Scheduler].map(|program| program.name().to_owned()).into();
-        let leases = LeasesRenewed { api: cx.api_at(&self.0.first().node), namespace: "kube-system", names };
+        let leases = LeasesRenewed {
+            api: cx.api_at(&self.0.first().node),
+            namespace: OF_LEADERS,
+            names,
+            restored_at: Some(self.0.record.revision),
+        };
         self.0.has_endpoint(&self.0.survivors).then_some(leases)
     }
 
@@ -59,9 +63,7 @@ impl Verify {
             answers.results.push(tr!("the kubelets cannot report their status until the endpoint points to a master"));
             return Ok(());
         };
-        answers
-            .wrong
-            .extend(controllers.check(&Observer::silent(&cx.remote, &cx.etcd), &mut Some(self.0.began)).await?);
+        answers.wrong.extend(cx.missing(&controllers).await?);
         answers.wrong.extend(cx.missing(&report).await?);
         if cx.cluster.workers.iter().any(|worker| self.0.has_expired_kubelet(&cx.observed, worker)) {
             answers.results.insert(0, tr!("workers with expired certificates stay NotReady: run `banister renew` now"));

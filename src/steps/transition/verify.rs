@@ -53,7 +53,9 @@ async fn check_addresses(cx: &Ctx, transition: &Transition) -> Result<Vec<String
 }
 
 async fn check_credentials(cx: &Ctx, transition: &Transition) -> Result<Vec<String>> {
-    let masters = cx.answering().map(|master| (master.name.clone(), master.address)).collect();
+    // An apiserver with a wrong clock rejects new tokens anyway. That blocks a rotation, and other changes keep the key.
+    let masters = cx.answering().filter(|master| cx.observed.agree_on_tokens(&master.name, &cx.source().name));
+    let masters = masters.map(|master| (master.name.clone(), master.address)).collect();
     let mut missing = cx.missing(&TokensAccepted { at: cx.api_at(cx.source()), masters }).await?;
     let mut services = unavailable_services(cx).await?;
     services.retain(|service| !transition.unavailable_services.contains(service));

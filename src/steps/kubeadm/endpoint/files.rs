@@ -4,7 +4,7 @@ use crate::{
     actions::restart::Daemon,
     cluster::{ApiEndpoint, Role},
     formats::kubeconfig::Kubeconfig,
-    inspect::{Component, Ready, read_running},
+    inspect::{Component, Ready, read_running, transition::ProcessId},
     remote::{Reader, SecretBytes, script::processes::Program},
     steps::prelude::*,
 };
@@ -154,7 +154,8 @@ impl NodeFiles {
 async fn has_missed(cx: &Ctx, change: &Move<'_>, node: &Node, component: &Component, path: &Path) -> Result<bool> {
     let Some(seen) = cx.observed.host(&node.name) else { return Ok(false) };
     let states = cx.on(&node.name).stat_any_mode(vec![path.to_owned(), cx.backup_path(change.step.kind, path)]).await?;
-    let is_older = component.started(&seen.facts).is_some_and(|started| started + 1 < states[0].changed);
+    let ran_before = seen.components.running().any(|old| ProcessId::of(old) == ProcessId::of(component));
+    let is_older = seen.modified_since_start(&states[0], component).needs_restart(ran_before);
     let is_silent = || {
         let is_kubelet = component.program == Program::Kubelet && node.role != Role::New;
         is_kubelet

@@ -12,7 +12,7 @@ use crate::{
     },
     cluster::{ApiEndpoint, Batches, Role},
     engine::plan::FileDiff,
-    inspect::{NodeSeen, Ready, nodes::list_nodes, side_by_side},
+    inspect::{NodeSeen, Ready, leases::OF_NODES, nodes::list_nodes, side_by_side},
     remote::{
         Op, Put, clean,
         kube::{ApiAt, KubeLook},
@@ -38,7 +38,7 @@ pub(super) fn test_from(cx: &Ctx, endpoint: &ApiEndpoint, nodes: &[NodeFiles]) -
 
 pub(super) fn leases(at: &ApiAt, nodes: &[&NodeSeen]) -> LeasesRenewed {
     let names = nodes.iter().map(|node| node.name.clone()).collect();
-    LeasesRenewed { api: at.clone(), namespace: "kube-node-lease", names }
+    LeasesRenewed::new(at.clone(), OF_NODES, names)
 }
 
 /// A node whose kubelet has reported a problem of its own does not count.

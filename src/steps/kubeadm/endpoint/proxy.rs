@@ -36,13 +36,17 @@ struct Checked {
     is_answered: bool,
 }
 
-/// The maximum difference between the clocks of an apiserver and of this machine, in seconds.
-const SKEW: i64 = 30;
+/// The seconds that a time can lose by rounding, and by the measurement of a clock.
+const ROUNDING: i64 = 5;
 
 /// Whether this procedure sets kube-proxy's endpoint.
 fn has_new_endpoint(cx: &Ctx, step: &RestartProxy, all: &ProxyPods) -> bool {
     match step.may_change_since {
-        Some(start) => all.config.changed.is_some_and(|time| time + SKEW >= start.as_second()),
+        Some(start) => {
+            // Any master can have stored the change, so the slowest clock counts.
+            let slowest = cx.answering().map(|master| cx.observed.clock_offset(&master.name)).min().unwrap_or(0);
+            all.config.changed.is_some_and(|change| change.time + ROUNDING >= start.as_second() + slowest)
+        }
         None => cx.cluster.endpoint.is_some(),
     }
 }
@@ -59,7 +63,9 @@ async fn check(cx: &Ctx, step: &RestartProxy, all: &ProxyPods, pod: &Pod) -> Res
     }
     let is_stale = match requests {
         Requests::Elsewhere => true,
-        Requests::Unknown | Requests::Unanswered => has_new_endpoint(cx, step, all) && all.is_older(pod),
+        Requests::Unknown | Requests::Unanswered => {
+            has_new_endpoint(cx, step, all) && all.is_older(pod, cx.observed.clock_spread(&cx.cluster))
+        }
         Requests::Answered => false,
     };
     Ok(Checked {

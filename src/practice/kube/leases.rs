@@ -1,0 +1,74 @@
+//! The Leases of kubelets and leaders. A holder stamps `renewTime` with the clock of its own host, and the value stays as it
+//! is once the holder has stopped.
+
+use serde_json::{Value, json};
+
+use super::{kubelet::reached_by, process::Process};
+use crate::{
+    cluster::HostName,
+    practice::{host::Power, world::World},
+};
+
+pub(super) const OF_NODES: &str = "kube-node-lease";
+const LEADERS: [&str; 2] = ["kube-controller-manager", "kube-scheduler"];
+
+/// The last renewal of a Lease.
+#[derive(Debug, Clone)]
+pub struct Renewal {
+    holder: String,
+    time: jiff::Timestamp,
+    /// The `resourceVersion` of that write.
+    version: u64,
+}
+
+/// The Lease of a holder on `host`, which renews it now if it `is_alive`.
+fn lease(world: &mut World, etcd: u64, name: &str, host: &HostName, is_alive: bool) -> Option<Value> {
+    let machine = world.hosts.get(host)?;
+    // The time of day stands still while simulated time passes, so the microseconds make each renewal differ.
+    let micros = i64::try_from(world.clock.now().as_millis() % 1_000_000).ok()?;
+    let time = jiff::Timestamp::from_microsecond(machine.epoch_ms() / 1000 * 1_000_000 + micros).ok()?;
+    let version = if is_alive { world.kube.stores.get(&etcd)?.version + 1 } else { 1 };
+    let new = || Renewal { holder: machine.hostname(), time, version };
+    let last = world.kube.leases.entry((etcd, name.to_owned())).or_insert_with(new);
+    if is_alive {
+        *last = new();
+    }
+    Some(json!({
+        "kind": "Lease", "apiVersion": "coordination.k8s.io/v1",
+        "metadata": { "name": name, "resourceVersion": last.version.to_string() },
+        "spec": { "holderIdentity": last.holder, "renewTime": last.time.to_string() }
+    }))
+}
+
+/// The Lease of a component, if one of its processes works. The first of them is the leader.
+pub(super) fn of_leader(world: &mut World, etcd: u64, name: &str) -> Option<Value> {
+    let now = world.clock.now();
+    let leads = |process: &&Process| process.program() == name && process.serves(now);
+    let host = world.kube.processes.iter().find(leads)?.host.clone();
+    lease(world, etcd, name, &host, true)
+}
+
+pub(super) fn of_leaders(world: &mut World, etcd: u64) -> Vec<Value> {
+    let abandoned = |world: &mut World, name: &str| {
+        let host = world.kube.processes.iter().find(|process| process.program() == name)?.host.clone();
+        lease(world, etcd, name, &host, false)
+    };
+    LEADERS.into_iter().filter_map(|name| of_leader(world, etcd, name).or_else(|| abandoned(world, name))).collect()
+}
+
+pub(super) fn of_nodes(world: &mut World, etcd: u64) -> Vec<Value> {
+    let Some(store) = world.kube.stores.get(&etcd) else { return Vec::new() };
+    let is_restored = store.restored.is_some();
+    let nodes: Vec<_> = store.nodes.values().map(|node| (node.name.clone(), node.host.clone())).collect();
+    let of_node = |(name, host): (String, HostName)| {
+        let kubelet = world.kube.kubelets.get(&host).filter(|kubelet| kubelet.node == name);
+        let is_up = world.hosts.get(&host).is_some_and(|host| host.power == Power::Up);
+        // Following the connections of 1000 kubelets is slow, and only after a restore can they lead to a different etcd.
+        let is_alive = match kubelet.filter(|_| is_up).map(|kubelet| kubelet.registered) {
+            Some(_) if is_restored => reached_by(world, &host) == Some(etcd),
+            is_registered => is_registered == Some(true),
+        };
+        lease(world, etcd, &name, &host, is_alive)
+    };
+    nodes.into_iter().filter_map(of_node).collect()
+}
