@@ -55,7 +55,7 @@ enum Manager {
     Systemd {
         unit: String,
     },
-    /// banister changes only the manifest, and no container directly.
+    /// banister renames the manifest, and ends the process itself only if kubelet does not.
     Kubelet {
         manifest: PathBuf,
         ends_within: Duration,

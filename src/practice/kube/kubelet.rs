@@ -220,10 +220,14 @@ pub fn read_manifests(world: &mut World, name: &HostName, now: Duration) {
         }
     }
     kubelet.last = files;
+    // kubelet deletes no pod until it has read its list of pods from the API once.
+    let can_delete = kubelet.registered || kubelet.kubeconfig.is_none();
     let mut replaced = Vec::new();
     for process in world.kube.processes.iter_mut().filter(|p| &p.host == name && !p.is_unit && !p.is_ending()) {
         if wanted.get(&process.pod) == Some(&process.manifest) {
             wanted.remove(&process.pod);
+        } else if !can_delete && process.exists() && !wanted.contains_key(&process.pod) {
+            kubelet.create_all_again();
         } else {
             replaced.push(process.pod.clone());
             process.end(now);

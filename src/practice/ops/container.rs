@@ -12,7 +12,10 @@ use crate::{
     practice::{
         files::{Errno, Files},
         host::{Host, Power},
-        kube::docker::{self, Container},
+        kube::{
+            docker::{self, Container},
+            process,
+        },
         world::{Shared, World},
     },
     remote::{
@@ -128,10 +131,14 @@ pub async fn restart_pod(shared: Shared, name: HostName, manifest: PathBuf, prog
     }
     let clock = shared.clock();
     let until = clock.now() + Duration::from_secs(seconds);
+    let signals_at = clock.now() + Duration::from_secs(if program == Program::Apiserver { 50 } else { 5 });
     loop {
         shared.awake(&name).await;
         {
             let mut world = shared.lock();
+            if clock.now() >= signals_at && world.kube.kubelets.contains_key(&name) {
+                process::restart(&mut world, &name, |one| !one.is_unit && one.program() == program.name());
+            }
             let runs = !components::list(&world, &name, &[program]).stdout.is_empty();
             let host = world.hosts.get_mut(&name).filter(|h| h.power != Power::Down);
             let Some(host) = host else { return Done::default() };

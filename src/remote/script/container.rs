@@ -249,6 +249,33 @@ esac"#,
     }
 
     #[test]
+    fn only_the_static_pod_is_ended_if_a_running_kubelet_does_not_stop_it() {
+        let place = Place::new();
+        let of_static = format!("0::/kubepods/pod{}/c", "a".repeat(32));
+        for (pid, data, cgroup) in [
+            (12, "/var/lib/etcd", of_static.as_str()),
+            (13, "/var/lib/etcd-events", of_static.as_str()),
+            (14, "/var/lib/etcd", "0::/kubepods/pod0b1c2d3e-0000-4000-a000-000000000000/c"),
+        ] {
+            place.put(&format!("proc/{pid}/comm"), "etcd\n", 0o644);
+            place.put(&format!("proc/{pid}/cmdline"), &format!("etcd\0--data-dir={data}\0"), 0o644);
+            place.put(&format!("proc/{pid}/stat"), &format!("{pid} (etcd) S {}", "1 ".repeat(40)), 0o644);
+            place.put(&format!("proc/{pid}/cgroup"), cgroup, 0o644);
+        }
+        let manifest = place.put("etcd.yaml", "- --data-dir=/var/lib/etcd\n", 0o644);
+        let script =
+            format!("sleep() {{ :; }}; kill() {{ rm -r /proc/$2; }}\n{}", restart_pod(&manifest, Program::Etcd, 60));
+        let script = script.replace("/proc/", &format!("{}/", place.path("proc").display()));
+        assert!(!place.shell(&script).status().unwrap().success(), "no kubelet would start it again");
+        assert_eq!(place.names("proc"), ["12", "13", "14"]);
+
+        place.put("proc/7/comm", "kubelet\n", 0o644);
+        assert!(place.shell(&script).status().unwrap().success());
+        assert_eq!(place.names("proc"), ["13", "14", "7"]);
+        assert!(manifest.exists());
+    }
+
+    #[test]
     fn a_manifest_stays_until_a_new_kubelet_has_started() {
         let place = Place::new();
         place.put("proc/7/comm", "kubelet\n", 0o644);

@@ -8,6 +8,7 @@ use crate::{
     },
     remote::{
         Program,
+        etcd::Member,
         op::{RestoreOp, UnitVerb},
     },
     steps::prelude::*,
@@ -33,6 +34,15 @@ fn add_restart(cx: &Ctx, node: &Node, program: Program, plan: &mut Plan) -> bool
     let Some(seen) = cx.observed.host(&node.name) else { return false };
     let Some(component) = seen.components.get(program) else { return false };
     let Some((daemon, process)) = cx.daemon(node, component).zip(component.process.as_ref()) else { return false };
+    if program == Program::Etcd {
+        let voters = cx.cluster.members().count();
+        // With the repaired files, the guard can reach a member that the check could not.
+        if cx.observed.member(&cx.cluster, node).map_or(voters <= 2, Member::in_quorum) {
+            plan.restarts_members(vec![node.name.clone()], voters);
+        } else {
+            plan.stops_etcd.push(node.name.clone());
+        }
+    }
     if cx.observed.nodes.is_ok()
         && seen.outages.is_empty()
         && (program == Program::Etcd || cx.observed.works(&cx.cluster, node))
@@ -40,8 +50,9 @@ fn add_restart(cx: &Ctx, node: &Node, program: Program, plan: &mut Plan) -> bool
         plan.restart(&daemon);
     } else if daemon.is_unit() || program == Program::Etcd {
         plan.restart_without_wait(&daemon);
+        return !daemon.is_unit();
     } else {
-        // Without the API, kubelet takes minutes to stop a pod.
+        // Without the API, kubelet takes minutes to stop a pod, or does not stop it at all.
         plan.run(&node.name, RestoreOp::EndProcess { program, pid: process.pid, start: process.start });
         return true;
     }
