@@ -20,14 +20,10 @@ print_log() {
   echo
 }
 
-# If the runtime cannot read a log, for example because kubelet has deleted it, its own error would look like a crash of
-# the container. Such a log is reported as empty.
+# The client mixes its own warnings and errors into the container's output, but only the container's lines start with a
+# timestamp. Asking for the end of the log keeps a long one from running into the time limit.
 print_log_from() {
-  log=$({ "$1" logs "$2" 2>&1 || printf '\nbanister-unreadable\n'; } | print_log)
-  case $log in
-    *'|banister-unreadable') echo log ;;
-    *) printf '%s\n' "$log" ;;
-  esac
+  "$1" logs --timestamps --tail 20000 "$2" 2>&1 | sed -n 's/^[0-9]\{4\}-[0-9-]*T[0-9:.]*[Z+-][0-9:]* //p' | print_log
 }
 
 running=

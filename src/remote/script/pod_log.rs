@@ -99,14 +99,14 @@ mod tests {
     #[test]
     fn without_log_files_the_runtime_is_asked() {
         let place = host();
-        let docker = r#"case "$*" in "ps -q -a"*) echo c1 ;; inspect*) echo '"OOMKilled": true,' ;; logs*) echo last >&2 ;; esac"#;
+        let docker = r#"case "$*" in "ps -q -a"*) echo c1 ;; inspect*) echo '"OOMKilled": true,' ;; logs*) echo 2027-01-04T10:39:25.1Z last >&2 ;; esac"#;
         place.program("docker", docker);
         let logs = vec!["last\n".to_owned()];
         assert_eq!(read(&place, false), PodLog { is_running: false, is_out_of_memory: true, logs });
     }
 
     #[test]
-    fn an_error_of_the_runtime_is_not_the_log_of_a_container() {
+    fn a_message_of_the_runtime_is_not_the_log_of_a_container() {
         for (runtime, error) in [
             ("crictl", r#"time="2027-01-04T10:39:25Z" level=fatal msg="failed to try resolving symlinks in path""#),
             ("docker", "Error: No such container: new"),
@@ -115,8 +115,8 @@ mod tests {
             let answers = format!(
                 r#"case "$*" in
                     "ps -q -a"*) echo new; echo old ;;
-                    "logs new") echo '{error}' >&2; exit 1 ;;
-                    "logs old") echo 'panic: no' >&2 ;;
+                    logs*new) echo '{error}' >&2; exit 1 ;;
+                    logs*old) echo '{error}' >&2; echo '2027-01-04T10:39:25.1+08:00 panic: no' >&2 ;;
                 esac"#
             );
             place.program(runtime, &answers);
