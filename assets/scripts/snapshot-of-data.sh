@@ -24,6 +24,11 @@ mkdir -p -- "$to.copy"
 cd -- "$to.copy" || exit
 supervise
 
+if [ "$skips_log" = true ]; then
+  save_database_alone 'it is damaged or incomplete'
+  exit 0
+fi
+
 run cp -RH -- "$from" member
 if [ -d "$wal" ]; then
   rm -rf member/wal

@@ -5,7 +5,8 @@ use futures::future::join_all;
 use super::{
     Checked, Code, Finding, HostSeen, Observed, Remedy, Severity,
     history::{LiveReader, kube_system_key},
-    restore::{find_damage, read_origin},
+    outage::{Outage, State},
+    restore::{find_damage, find_short_log, read_origin},
 };
 use crate::{
     backups::KubeSystem,
@@ -13,8 +14,25 @@ use crate::{
     remote::{Program, Reader},
 };
 
-/// What etcd logs before it exits because of its data, in lower case. The database file does not show these faults.
-const FATAL: [&str; 14] = [
+/// Why etcd cannot start with its data. Each variant holds the evidence.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DataDamage {
+    Database(String),
+    /// The write-ahead log is damaged, missing or does not fit the database, from which a restore is still possible.
+    Log(String),
+}
+
+impl DataDamage {
+    pub fn evidence(&self) -> &str {
+        let (Self::Database(evidence) | Self::Log(evidence)) = self;
+        evidence
+    }
+}
+
+/// What etcd logs before it exits because of damaged pages, which the scan of a large database can miss.
+const FATAL_IN_DATABASE: &str = "failed to get all reachable pages";
+/// What etcd logs before it exits because of its other data, in lower case. The database file does not show these faults.
+const FATAL_IN_LOG: [&str; 13] = [
     "failed to update; member unknown",
     "snapshot file doesn't exist",
     "crc mismatch",
@@ -27,7 +45,6 @@ const FATAL: [&str; 14] = [
     "failed to find database snapshot file",
     "failed to recover v3 backend",
     "raft log corrupted",
-    "failed to get all reachable pages",
     "has already been bootstrapped",
 ];
 /// The seconds for which a new cluster beside the data of an older one is taken for an accident.
@@ -35,31 +52,62 @@ const YOUNG: i64 = 24 * 3600;
 /// The number of databases on a host that are compared with the live data.
 const COMPARED: usize = 5;
 
-/// Reads the database of each member that is down. That of a running member changes while it is read; hashes compare those.
-pub(super) async fn add_damage(observed: &mut Observed, cluster: &Cluster, remote: &Reader) {
-    let hosts =
-        cluster.hosts().zip(&mut observed.hosts).filter(|(node, _)| matches!(node.role, Role::Existing | Role::Etcd));
-    let reads = hosts.filter_map(|(node, host)| Some((node, host.seen.as_mut().ok()?)));
-    join_all(reads.map(|(node, seen)| async move { seen.data_damage = damage_on(remote, &node.name, seen).await }))
-        .await;
+impl Observed {
+    /// Whether the check has found that the etcd member of a host has lost its data, or cannot start with it.
+    pub fn has_unusable_data(&self, host: &HostName) -> bool {
+        self.all_findings().any(|one| one.is_about_unusable_data() && one.host.as_ref() == Some(host))
+    }
 }
 
-async fn damage_on(remote: &Reader, host: &HostName, seen: &HostSeen) -> Option<String> {
-    let outage = seen.outages.iter().find(|outage| outage.is(Program::Etcd))?;
-    let etcd = seen.etcd.as_ref().filter(|etcd| etcd.data_entries > Some(0))?;
-    if let Some(why) = Box::pin(find_damage(remote, host, &etcd.layout.data.join("member"))).await {
-        return Some(format!("member/snap/db: {why}"));
+impl Finding {
+    pub fn is_about_unusable_data(&self) -> bool {
+        matches!(self.code, Code::EtcdDataMissing | Code::EtcdDataDamaged)
     }
-    let wal = etcd.layout.wal.clone().unwrap_or_else(|| etcd.layout.data.join("member/wal"));
-    if etcd.stored.is_none()
-        && !seen.components.runs(Program::Etcd)
-        && remote.on(host).names(&wal).await.ok()?.is_empty()
-    {
-        return Some(tr!("{data} is empty or missing", data = wal.display()));
+}
+
+/// Reads the data of each member that does not respond. The database of a running one changes while it is read, so only its
+/// write-ahead log is judged; hashes compare those databases.
+pub(super) async fn add_damage(observed: &mut Observed, cluster: &Cluster, remote: &Reader) {
+    let responds = |node: &Node| observed.member(cluster, node).is_some_and(|member| member.status.is_ok());
+    let silent: Vec<_> = cluster.hosts().map(|node| !responds(node) && observed.nodes.is_err()).collect();
+    let hosts = cluster.hosts().zip(&mut observed.hosts).zip(silent);
+    let members = hosts.filter(|((node, _), _)| matches!(node.role, Role::Existing | Role::Etcd));
+    let reads = members.filter_map(|((node, host), is_silent)| Some((node, host.seen.as_mut().ok()?, is_silent)));
+    join_all(reads.map(|(node, seen, is_silent)| async move {
+        seen.data_damage = Box::pin(damage_on(remote, &node.name, seen, is_silent)).await;
+    }))
+    .await;
+}
+
+async fn damage_on(remote: &Reader, host: &HostName, seen: &HostSeen, is_silent: bool) -> Option<DataDamage> {
+    let outage = seen.outages.iter().find(|outage| outage.is(Program::Etcd));
+    let etcd = seen.etcd.as_ref().filter(|etcd| etcd.data_entries > Some(0) && (is_silent || outage.is_some()))?;
+    let member = etcd.layout.data.join("member");
+    let wal = etcd.layout.wal.clone().unwrap_or_else(|| member.join("wal"));
+    if let Some(outage) = outage {
+        if let Some(why) = Box::pin(find_damage(remote, host, &member)).await {
+            return Some(DataDamage::Database(format!("member/snap/db: {why}")));
+        }
+        if etcd.stored.is_none()
+            && !seen.components.runs(Program::Etcd)
+            && remote.on(host).names(&wal).await.ok()?.is_empty()
+        {
+            return Some(DataDamage::Log(tr!("{data} is empty or missing", data = wal.display())));
+        }
+        if let Some(damage) = damage_in_last_words(outage) {
+            return Some(damage);
+        }
     }
-    let line = outage.line.as_ref().filter(|_| outage.state != super::outage::State::NotReady)?;
+    Box::pin(find_short_log(remote, host, &member, &wal)).await.map(DataDamage::Log)
+}
+
+fn damage_in_last_words(outage: &Outage) -> Option<DataDamage> {
+    let line = outage.line.as_ref().filter(|_| outage.state != State::NotReady)?;
     let text = line.text.to_lowercase();
-    FATAL.iter().any(|words| text.contains(words)).then(|| line.text.clone())
+    if text.contains(FATAL_IN_DATABASE) {
+        return Some(DataDamage::Database(line.text.clone()));
+    }
+    FATAL_IN_LOG.iter().any(|words| text.contains(words)).then(|| DataDamage::Log(line.text.clone()))
 }
 
 /// Adds a blocker if etcd has formed a new, empty cluster after its data was lost.

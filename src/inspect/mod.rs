@@ -61,6 +61,7 @@ pub use host::{
     kubelet::{self, ApiOfNode, api_in},
     read_running, read_unit, unit_of,
 };
+pub use integrity::DataDamage;
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, api_at, apiservers, read_nodes};
 pub use observed::Observed;
 pub use output::{

@@ -79,6 +79,8 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
         kube::endpoint::set_in_api(&mut world, address);
     }
     save_snapshots(&mut world, scenario);
+    // Members that cannot connect now, for example with expired certificates, received the objects earlier.
+    world.etcd.clusters.values_mut().for_each(|etcd| etcd.behind.clear());
     for fault in &scenario.faults {
         fault.strike(&mut world, cluster);
     }

@@ -35,6 +35,51 @@ fn each_fault_is_named_without_a_futile_wait() {
     with_damaged_data(&lab, &operator);
 }
 
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn the_only_master_is_repaired_without_the_api_and_without_its_log() {
+    let lab = Lab::fresh(&["--kubeadm", "--masters", "1", "--bare", "0", "--workers", "0"]);
+    let operator = masters::operator(&lab);
+    run(&operator, &["backup", "--quiet"]).with_code(0);
+    with_a_lost_directory_after_a_boot_without_the_api(&lab, &operator);
+
+    // As with CRI-O, only crictl can reach the image.
+    lab.on(MASTER, "mv $(command -v ctr) /root");
+    let log = "$(ls /var/lib/etcd/member/wal/*.wal | tail -n 1)";
+    for (name, damage) in [
+        ("checksum", format!("printf XXXX | dd of={log} bs=1 seek=20000 conv=notrunc")),
+        ("truncated", format!("truncate -s 20000 {log}")),
+        ("deleted", "rm -r /var/lib/etcd/member/wal".into()),
+    ] {
+        with_an_unusable_log(&lab, &operator, name, &damage);
+    }
+}
+
+const REPAIR: [&str; 4] = ["repair", "--no-tui", "--auto-approve", "all"];
+
+fn with_a_lost_directory_after_a_boot_without_the_api(lab: &Lab, operator: &Operator) {
+    let list = "find /etc/kubernetes/pki -type f | sort";
+    let before = lab.on(MASTER, list);
+    lab.on(MASTER, "mv /etc/kubernetes/manifests/kube-apiserver.yaml /root");
+    lab.lab(["reboot", MASTER]);
+    lab.on(MASTER, "until ss -Hltn | grep -q :2379; do sleep 1; done; sleep 3");
+    lab.on(MASTER, "cd /etc/kubernetes/pki; rm -r etcd; : >front-proxy-ca.key");
+    run(operator, &REPAIR).with_code(0).saying("restart etcd").saying("front-proxy-ca.key");
+    assert_eq!(lab.on(MASTER, list), before);
+}
+
+fn with_an_unusable_log(lab: &Lab, operator: &Operator, name: &str, damage: &str) {
+    succeeds(lab, &format!("{KUBECTL} create configmap {name} --from-literal=filler=$(printf %040000d 0)"));
+    lab.on(MASTER, &format!("until grep -q configmaps/default/{name} /var/lib/etcd/member/snap/db; do sleep 1; done"));
+    lab.on(MASTER, &format!("sleep 1; etcd=$(pidof etcd); kill -STOP $etcd; {damage}; kill -KILL $etcd"));
+    wait_for("the damage to be found", Duration::from_mins(3), || {
+        let (_, found) = operator.check("prod", &[]);
+        if found.iter().any(|one| one.contains("etcd.data-damaged")) { Ok(()) } else { Err(found.join("\n")) }
+    });
+    run(operator, &REPAIR).with_code(0).saying("writes that had not reached its database may be lost");
+    succeeds(lab, &format!("{KUBECTL} get configmap {name}"));
+}
+
 fn run(operator: &Operator, arguments: &[&str]) -> Ran {
     let ran = operator.desk.run(arguments, "prod".as_ref());
     assert!(!ran.said.contains("(waited"), "a wait has reached its deadline: {}", ran.last());

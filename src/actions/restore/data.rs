@@ -119,13 +119,15 @@ pub struct SnapshotOfData {
     pub path: PathBuf,
     /// Size of the database, in bytes.
     pub size: u64,
+    /// Whether the log is known to be unusable.
+    pub skips_log: bool,
 }
 
 impl SnapshotOfData {
     fn with(&self, commit: Option<CommitRecord>) -> Measured {
-        let Self { host, bin, member, wal, path, size } = self.clone();
+        let Self { host, bin, member, wal, path, size, skips_log } = self.clone();
         let file = path.with_added_extension("part");
-        let op = RestoreOp::SnapshotOfData { bin, member, wal, path, commit }.into();
+        let op = RestoreOp::SnapshotOfData { bin, member, wal, path, commit, skips_log }.into();
         Measured { action: RunOp { host, op }, file, total: size }
     }
 }
@@ -142,6 +144,9 @@ impl Action for SnapshotOfData {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        if self.skips_log {
+            return self.with(None).run(cx).await;
+        }
         let wal = self.wal.clone().unwrap_or_else(|| self.member.join("wal"));
         let commit = CommitRecord::for_log(cx.reader().on(&self.host), &wal).await?;
         if let Some(CommitRecord { entries, .. }) = &commit {

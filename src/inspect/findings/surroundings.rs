@@ -87,7 +87,7 @@ impl Host<'_, '_> {
         Some(self.cause(
             Code::EtcdDataDamaged,
             &[Program::Etcd],
-            tr!("etcd's data in {dir} is damaged: {why}", dir, why = self.seen.data_damage.as_ref()?),
+            tr!("etcd's data in {dir} is damaged: {why}", dir, why = self.seen.data_damage.as_ref()?.evidence()),
             trs!(
                 "This member cannot start with damaged data. It must be recovered from the other members or \
                  from a snapshot."

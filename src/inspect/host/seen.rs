@@ -136,7 +136,7 @@ pub struct HostSeen {
     /// What its components need for their next start. It is not read on new and removed masters, or on healthy workers.
     pub needs: Option<Box<crate::inspect::needs::Needs>>,
     /// Why etcd cannot start with its data, if that is damaged.
-    pub data_damage: Option<String>,
+    pub data_damage: Option<crate::inspect::DataDamage>,
     /// Its record of transitions, or the reason why that cannot be parsed. Only read on existing masters.
     pub transitions: Option<Result<Box<crate::inspect::transition::Record>, String>>,
 }

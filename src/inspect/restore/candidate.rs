@@ -89,6 +89,11 @@ impl Candidate {
         }
     }
 
+    /// Whether no apiserver has written to it, and the operator has not chosen it before.
+    pub fn lacks_objects(&self) -> bool {
+        self.point.history.kube_system == KubeSystem::Absent && !self.is_restored() && !self.is_accepted()
+    }
+
     fn is_accepted(&self) -> bool {
         self.lineage.accepted.is_some() && self.lineage.suspicion.is_none()
     }

@@ -18,6 +18,7 @@ use super::{
 use crate::{
     backups::{self, History, Lineage, Listed, Point},
     inspect::{Checked, Finding, history::BackupSearch},
+    remote::Program,
 };
 
 /// Chooses the backup from which to rebuild a master when none is left. `None` if this machine has no backup of the cluster.
@@ -29,7 +30,8 @@ pub fn choose_backup(checked: &Checked, request: &Request, dir: &Path) -> Result
     let mut left: Vec<_> = all.iter().filter(|one| one.rejection(&all, now).is_none()).cloned().collect();
     left.sort_by_key(|one| Reverse(one.point.revision));
     let Some((best, lower)) = left.split_first() else { return Ok(None) };
-    match texts::ambiguous(&checked.cluster, request, best, best.rival(lower)) {
+    let ambiguous = texts::ambiguous(&checked.cluster, request, best, best.rival(lower));
+    match ambiguous.or_else(|| texts::without_objects(&checked.cluster, request, best)) {
         Some(blocker) => Err(blocker),
         None => Ok(Some(best.name.clone().into())),
     }
@@ -120,7 +122,9 @@ impl Search<'_> {
                 self.read_origin(entry, ca).await;
                 continue;
             }
-            if let Some(blocker) = texts::ambiguous(&self.checked.cluster, self.request, best, rival) {
+            let cluster = &self.checked.cluster;
+            let empty = texts::without_objects(cluster, self.request, best).filter(|_| self.has_kubernetes());
+            if let Some(blocker) = texts::ambiguous(cluster, self.request, best, rival).or(empty) {
                 return Err(blocker);
             }
             let entry = entries.iter_mut().find(|entry| entry.is_eligible && entry.is(&best.name));
@@ -131,6 +135,11 @@ impl Search<'_> {
                 Err(why) => entry.reject(why),
             }
         }
+    }
+
+    fn has_kubernetes(&self) -> bool {
+        let mut hosts = self.whole.observed.hosts.iter().flat_map(|host| &host.seen);
+        hosts.any(|seen| seen.components.get(Program::Apiserver).is_some())
     }
 
     fn reject_unwanted(&self, entries: &mut [Entry<'_>], except: Option<&str>) {

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     cluster::HostName,
-    remote::{FileKind, Reader},
+    remote::{FileKind, Reader, etcd::wal_end::last_index_if_short},
 };
 
 /// A larger database takes too long to read in a check. Only its first pages are read, and etcd's log tells the rest.
@@ -26,6 +26,18 @@ pub async fn read_origin(
     kube_system_key: &str,
 ) -> Result<Origin, String> {
     open(remote, host, path).await?.origin(kube_system_key).await
+}
+
+/// Why the write-ahead log in `wal` is unusable, if it lacks entries that the database in `member` has already applied. etcd
+/// does not notice that: it starts, skips its new entries as old ones, and never serves.
+pub async fn find_short_log(remote: &Reader, host: &HostName, member: &Path, wal: &Path) -> Option<String> {
+    // The database comes first, because the log of a running etcd only grows.
+    let meta = open(remote, host, &member.join("snap/db")).await.ok()?.entries("meta").await.ok()?;
+    let applied = u64::from_be_bytes(*meta.iter().find(|entry| entry.key == b"consistent_index")?.value.first_chunk()?);
+    let last = last_index_if_short(remote.on(host), wal).await.ok()??;
+    (last < applied).then(|| {
+        tr!("the write-ahead log ends at entry {last}, but the database has applied entry {applied}", last, applied)
+    })
 }
 
 /// Why the database in the directory `member` is unusable. A lost connection proves nothing, and neither does a single

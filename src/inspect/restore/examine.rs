@@ -233,7 +233,8 @@ impl Search<'_> {
         for one in self.survivors.iter().filter(|one| one.stored.is_some() && !has_stopped) {
             let voters: Vec<_> =
                 data_of(one).iter().flat_map(|data| data.members()).filter(|member| !member.is_learner).collect();
-            let is_whole = |other: &&Survivor| other.stored == one.stored && data_of(other).is_some();
+            let is_whole =
+                |other: &&Survivor| other.stored == one.stored && data_of(other).is_some_and(|data| !data.lacks_log);
             let whole: Vec<_> = self
                 .survivors
                 .iter()

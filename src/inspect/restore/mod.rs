@@ -31,7 +31,7 @@ pub use changes::{Departed, MasterChanges};
 pub use choice::choose_backup;
 pub use contents::{Revision, read_revision, read_snapshot_revision};
 pub(super) use contents::{kube_system_in, kube_system_of_json};
-pub(super) use damage::{find_damage, read_origin};
+pub(super) use damage::{find_damage, find_short_log, read_origin};
 pub use examine::{Overwrite, Request, examine};
 pub use external::Served;
 pub use file::{LocalSnapshot, Readable};

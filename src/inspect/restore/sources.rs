@@ -20,7 +20,7 @@ use super::{
 use crate::{
     backups::{KubeSystem, Listed},
     cluster::{Cluster, HostName},
-    inspect::{Checked, Finding, history::kube_system_key},
+    inspect::{Checked, DataDamage, Finding, history::kube_system_key},
     remote::{
         Reader, RemoteError,
         etcd::{EtcdLook, OwnStatus},
@@ -59,6 +59,8 @@ pub struct Source {
     pub changed: i64,
     /// Whether an etcd runs or starts with it.
     pub is_current: bool,
+    /// Whether etcd cannot use the write-ahead log beside this database.
+    pub lacks_log: bool,
     /// Or why it cannot be used.
     pub(super) contents: Result<Contents, String>,
 }
@@ -153,7 +155,7 @@ impl Request {
 }
 
 impl Search<'_> {
-    /// The highest revision first. Of equal ones, the one that needs the least work.
+    /// The highest revision first. Of equal ones, one with its write-ahead log, and then the one that needs the least work.
     pub async fn find_sources(&self, findings: &mut Vec<Finding>) -> Result<Vec<Source>, RemoteError> {
         let Checked { cluster, observed, .. } = self.checked;
         let reached = cluster.masters.all().filter(|node| observed.host(&node.name).is_some());
@@ -170,7 +172,8 @@ impl Search<'_> {
         all.sort_by_key(|source| {
             let can_serve =
                 self.survivors.iter().any(|one| source.place.host() == Some(one.host()) && one.has_apiserver());
-            Reverse((source.revision(), source.is_current, can_serve, matches!(source.place, Place::Member(_))))
+            let is_member = matches!(source.place, Place::Member(_));
+            Reverse((source.revision(), !source.lacks_log, source.is_current, can_serve, is_member))
         });
         Ok(all)
     }
@@ -194,7 +197,7 @@ impl Search<'_> {
                 }
                 None => (Place::Snapshot { host, path }, Ok(Contents::default())),
             };
-            Source { place, size, changed, is_current, contents }
+            Source { place, size, changed, is_current, lacks_log: false, contents }
         };
         let all = files.iter().filter(|file| !is_directory(file)).cloned().map(source).collect();
         let mut sources = self.newest_files(all).await;
@@ -265,6 +268,7 @@ impl Search<'_> {
             size: status.size,
             changed,
             is_current: true,
+            lacks_log: false,
             contents: Ok(contents),
         }
     }
@@ -283,7 +287,14 @@ impl Search<'_> {
             let file = LocalSnapshot { path, identity: self.request.identity.clone() };
             let size = file.open().and_then(|mut open| open.seek(SeekFrom::End(0)).map_err(|e| e.to_string()));
             let contents = size.clone().map(|_| Contents::default());
-            Source { place: Place::Here(file), size: size.unwrap_or(0), changed, is_current: false, contents }
+            Source {
+                place: Place::Here(file),
+                size: size.unwrap_or(0),
+                changed,
+                is_current: false,
+                lacks_log: false,
+                contents,
+            }
         };
         let mut all: Vec<_> = self.newest_backups().into_iter().map(|listed| source(listed.path.clone())).collect();
         all.extend(self.newest_files(paths.into_iter().map(source).collect()).await);
@@ -306,9 +317,15 @@ impl Search<'_> {
     async fn read(&self, source: &mut Source) {
         if let Place::Data { host, dir } = &source.place {
             let known = self.checked.observed.host(host).and_then(|seen| seen.data_damage.clone());
-            let damage =
-                if source.is_current { known } else { Box::pin(super::find_damage(self.remote, host, dir)).await };
-            if let Some(why) = damage {
+            let damage = if source.is_current {
+                known
+            } else if let Some(why) = Box::pin(super::find_damage(self.remote, host, dir)).await {
+                Some(DataDamage::Database(why))
+            } else {
+                Box::pin(super::find_short_log(self.remote, host, dir, &dir.join("wal"))).await.map(DataDamage::Log)
+            };
+            source.lacks_log = matches!(damage, Some(DataDamage::Log(_)));
+            if let Some(DataDamage::Database(why)) = damage {
                 source.contents = Err(why);
                 return;
             }

@@ -61,6 +61,11 @@ pub(super) fn loss(source: &Source, newer: Option<&Source>, now: i64) -> String 
         Some(newer) => {
             tr!("lost: all changes made in the {age} after {time}", time, age = between(source.time(), newer.time()))
         }
+        None if source.lacks_log => tr!(
+            "its write-ahead log is unusable, so writes that had not reached its database may be lost, usually those \
+             from the last 100 ms before etcd stopped at about {time}",
+            time
+        ),
         None if source.is_current => tr!(
             "lost: only writes that this member has not received; its last write was {age} ago",
             age = between(source.time(), now)
@@ -237,6 +242,22 @@ pub(super) fn ambiguous(
         format!("{} {}", describe(best), describe(rival)),
         tr!("Choose one: run `{first}` or `{second}`.", first, second = command(cluster, request, rival)),
     ))
+}
+
+/// Blocks if the best source has no Kubernetes objects, unless the operator has chosen that history before.
+pub(super) fn without_objects(cluster: &Cluster, request: &Request, best: &Candidate) -> Option<Finding> {
+    best.lacks_objects().then(|| {
+        finding(
+            Code::RestoreAmbiguous,
+            Severity::Block,
+            tr!("the best source, {place}, has no kube-system namespace", place = best.name),
+            trs!("It probably comes from an etcd that had started empty, so the restored cluster would have no objects."),
+            tr!(
+                "Specify a snapshot or backup of this cluster with --snapshot. To restore this source anyway, run `{command}`.",
+                command = command(cluster, request, best)
+            ),
+        )
+    })
 }
 
 pub(super) fn not_searched(host: &HostName, dir: &str) -> Finding {

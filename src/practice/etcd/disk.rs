@@ -22,10 +22,20 @@ use crate::{
 };
 
 pub const DATABASE: &str = "member/snap/db";
-const WAL: &str = "member/wal/0000000000000000-0000000000000000.wal";
+pub const WAL: &str = "member/wal/0000000000000000-0000000000000000.wal";
 
 pub fn stored_in(host: &Host, data: &Path) -> Option<StoredMember> {
-    serde_json::from_str(&host.files.text(data.join(WAL))?).ok()
+    serde_json::Deserializer::from_str(&host.files.text(data.join(WAL))?).into_iter().next()?.ok()
+}
+
+/// Fails like etcd if the write-ahead log has anything but the member's IDs, which stands for a damaged record.
+pub(super) fn check_log(host: &Host, data: &Path) -> Result<(), String> {
+    match host.files.read(&data.join(WAL)) {
+        Ok(log) if serde_json::from_slice::<StoredMember>(&log).is_err() => {
+            Err("failed to read WAL, cannot be repaired: walpb: crc mismatch".into())
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Creates the directory `member`. Without a `database`, the model has the data.

@@ -77,6 +77,7 @@ pub fn process(world: &mut World, launch: Launch, mut config: Config) -> Result<
     config.client.ca = read_ca(host, &config.client, &launch.user).map_err(fatal)?;
     config.peer.ca = read_ca(host, &config.peer, &launch.user).map_err(fatal)?;
     check_data(host, &config.data, &launch.user).map_err(fatal)?;
+    disk::check_log(host, &config.data).map_err(fatal)?;
     if let Some(mode) = host.files.followed(&config.data).map(|e| e.mode).filter(|m| *m != 0o700) {
         say(world, &launch, vec![words.open_directory(&data, mode)]);
     }

@@ -1,4 +1,4 @@
-//! Finds the writes at the end of etcd's write-ahead log that `--force-new-cluster` would drop.
+//! Finds the end of etcd's write-ahead log, and the writes there that `--force-new-cluster` would drop.
 //!
 //! etcd syncs an entry before it replies to the client, but records the commit only with a later write. After a crash, the next
 //! leader commits such entries again. `--force-new-cluster` discards them instead, so a restore marks them as committed in its copy.
@@ -17,11 +17,16 @@ use crate::remote::{HostReader, RemoteError};
 const ENTRY: u64 = 2;
 const STATE: u64 = 3;
 const FIRST_CHECKSUM: u64 = 4;
+const SNAPSHOT: u64 = 5;
 
 /// Bytes in one read.
 const PIECE: u64 = 8 << 20;
-/// Limits the number of reads. etcd starts a new file after 64 MB.
-const MOST_PIECES: u64 = 16;
+/// The size with which etcd creates each file. It starts the next one when that is used up.
+const ALLOCATED: u64 = 64_000_000;
+/// Limits the bytes that are read from one file.
+const LONGEST: u64 = 2 * ALLOCATED;
+/// A log that etcd has created beside an older database ends within these bytes, because that etcd never serves.
+const RECREATED: u64 = 1 << 20;
 
 /// A record that marks the last entries of a log as committed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -38,18 +43,46 @@ pub struct CommitRecord {
 impl CommitRecord {
     /// Reads the log in `dir`. Returns `None` if it has no uncommitted entries, or if it is missing.
     pub async fn for_log(host: HostReader<'_>, dir: &Path) -> Result<Option<Self>, RemoteError> {
+        let Some(segment) = Segment::last_in(host, dir).await? else { return Ok(None) };
+        Ok(segment.read_end(host, dir, LONGEST).await?.and_then(|end| end.commit_record(&segment.name)))
+    }
+}
+
+/// The index of the last entry of the log in `dir`, if that log may have been cut off or created again. Returns `None` for a
+/// long log of the usual size, which would take too long to read in a check.
+pub async fn last_index_if_short(host: HostReader<'_>, dir: &Path) -> Result<Option<u64>, RemoteError> {
+    let Some(segment) = Segment::last_in(host, dir).await? else { return Ok(None) };
+    let last_byte = ALLOCATED - 1;
+    let around_end = std::iter::once(last_byte..last_byte + 2).collect();
+    let has_usual_size = host.parts(&dir.join(&segment.name), around_end).await?.len() == 1;
+    let end = segment.read_end(host, dir, if has_usual_size { RECREATED } else { LONGEST }).await?;
+    Ok(end.map(|end| end.last.max(end.snapshot)))
+}
+
+/// A file of the log.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Segment {
+    name: String,
+    first_index: u64,
+}
+
+impl Segment {
+    async fn last_in(host: HostReader<'_>, dir: &Path) -> Result<Option<Self>, RemoteError> {
         let names = host.names(dir).await?;
-        let Some((segment, first)) = names.iter().filter_map(|name| Some((name, first_index(name)?))).max() else {
-            return Ok(None);
-        };
-        let mut end = LogEnd { last: first.saturating_sub(1), ..LogEnd::default() };
+        Ok(names.iter().filter_map(|name| Some(Self { first_index: first_index(name)?, name: name.clone() })).max())
+    }
+
+    /// Returns `None` if its records do not end within `limit` bytes.
+    async fn read_end(&self, host: HostReader<'_>, dir: &Path, limit: u64) -> Result<Option<LogEnd>, RemoteError> {
+        let mut end = LogEnd { last: self.first_index.saturating_sub(1), ..LogEnd::default() };
         let mut unread = Vec::new();
-        for start in (0..MOST_PIECES).map(|number| number * PIECE) {
-            let piece = host.parts(&dir.join(segment), std::iter::once(start..start + PIECE).collect()).await?;
+        let size = PIECE.min(limit);
+        for start in (0..limit.div_ceil(size)).map(|number| number * size) {
+            let piece = host.parts(&dir.join(&self.name), std::iter::once(start..start + size).collect()).await?;
             unread.extend_from_slice(&piece);
             let mut rest = unread.as_slice();
-            if end.read(&mut rest) || piece.len() as u64 != PIECE {
-                return Ok(end.commit_record(segment));
+            if end.read(&mut rest) || piece.len() as u64 != size {
+                return Ok(Some(end));
             }
             unread = rest.to_vec();
         }
@@ -73,6 +106,8 @@ struct LogEnd {
     committed: u64,
     /// Index of the last entry.
     last: u64,
+    /// Index of the last snapshot. A member that has received one from its leader lacks the entries before it.
+    snapshot: u64,
     /// Indexes of the entries that change the members.
     member_changes: Vec<u64>,
     /// Whether a damaged record is followed by intact ones. Cutting the log there would hide a loss.
@@ -107,6 +142,8 @@ impl LogEnd {
             self.term = field(1);
             self.vote = field(2);
             self.committed = field(3);
+        } else if kind == SNAPSHOT {
+            self.snapshot = self.snapshot.max(field(1));
         } else if kind == ENTRY {
             self.term = self.term.max(field(2));
             // A new leader can replace earlier entries.

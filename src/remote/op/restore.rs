@@ -46,6 +46,9 @@ pub enum RestoreOp {
         path: PathBuf,
         /// Appended to the log of the copy, so that etcd also applies its last entries.
         commit: Option<CommitRecord>,
+        /// Whether the log is known to be unusable, so that only the database is saved.
+        #[serde(default)]
+        skips_log: bool,
     },
     /// Restores a snapshot to [`staged`], with the member's revision if the tool can raise it. A temporary etcd then clears
     /// the alarms of the old members, and compacts. Deletes the file `count` of an earlier [`Self::TestStaged`].

@@ -22,16 +22,19 @@ impl RestoreOp {
     pub fn script(&self) -> String {
         match self {
             Self::Stage { data, .. } | Self::DropStaged { data } if !deep_enough(&staged(data)) => refuse(data),
-            Self::CopyTools { image, pid, bin } => {
-                script!("copy-etcd-tools.sh").path("bin", bin).word("image", image).optional("pid", *pid).render()
-            }
-            Self::SnapshotOfData { bin, member, wal, path, commit } => {
+            Self::CopyTools { image, pid, bin } => script!("lib/cri.sh", "copy-etcd-tools.sh")
+                .path("bin", bin)
+                .word("image", image)
+                .optional("pid", *pid)
+                .render(),
+            Self::SnapshotOfData { bin, member, wal, path, commit, skips_log } => {
                 let commit = commit.clone().unwrap_or_default();
                 temporary_etcd(bin)
                     .then(script!("snapshot-of-data.sh"))
                     .path("from", member)
                     .optional("wal", wal.as_deref().map(Path::display))
                     .path("to", path)
+                    .word("skips_log", skips_log)
                     .word("segment", &commit.segment)
                     .word("offset", commit.offset)
                     .word("commit", octal(&commit.frame))

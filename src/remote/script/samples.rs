@@ -266,7 +266,7 @@ impl Setup {
         };
         every_variant! { RestoreOp:
             CopyTools { image: word(), pid: self.optional(7), bin: path("tools") },
-            SnapshotOfData { bin: path("bin"), member: path("dir/member"), wal: wal(), path: path("new"), commit: None },
+            SnapshotOfData { bin: path("bin"), member: path("dir/member"), wal: wal(), path: path("new"), commit: None, skips_log: false },
             Stage {
                 bin: path("bin"),
                 snapshot: path("file"),

@@ -185,7 +185,7 @@ impl Do {
             Self::RestartPod { manifest, program, seconds } => container::restart_pod(manifest, *program, *seconds),
             Self::UnparkManifest { manifest } => container::unpark(manifest),
             Self::Restore { part } => part.script(),
-            Self::StopPods => script!("stop-pods.sh").render(),
+            Self::StopPods => script!("lib/cri.sh", "stop-pods.sh").render(),
             Self::PullImage { runtime, image } => node_setup::pull(runtime, image),
             Self::RemoveImage { runtime, image } => node_setup::remove(runtime, image),
             // Its output is for people.

@@ -11,7 +11,7 @@ use crate::{
     },
     steps::{
         prelude::*,
-        restore::trial::{Trial, add_tools, add_upload},
+        restore::trial::{Trial, add_tools, add_upload, check_tools},
     },
 };
 
@@ -56,7 +56,7 @@ impl StepOn<Node> for TrialRestore {
         let free = cx.on(host).facts(&[], vec![dir.clone()]).await?.free.get(dir).copied();
         let full = free.filter(|free| *free < needed).map(|free| no_space(Some(host), dir, free, needed));
         let other_version = crate::inspect::restore::check_version(&cx.observed, host, self.version);
-        Ok(full.into_iter().chain(other_version).collect())
+        Ok(full.into_iter().chain(other_version).chain(check_tools(cx, host).await?).collect())
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{
     parts::{data_owner, is_placed, is_restored, private_dir},
-    trial::{Trial, add_tools, add_upload},
+    trial::{Trial, add_tools, add_upload, check_tools},
 };
 use crate::{
     actions::{
@@ -53,6 +53,7 @@ impl Prepare {
                     wal,
                     path: path.clone(),
                     size: source.size,
+                    skips_log: source.lacks_log,
                 });
             }
             Place::Here(file) => {
@@ -93,6 +94,10 @@ impl StepOn<Cluster> for Prepare {
         } else {
             Probe::Todo(tr!("{host} has no restored data yet", host))
         }
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
+        check_tools(cx, self.recovery.first().host()).await.map(Vec::from_iter)
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, _: bool, plan: &mut Plan) -> Result<()> {

@@ -213,6 +213,12 @@ impl StepOn<Cluster> for Replace {
         Ok(())
     }
 
+    async fn verify(&self, _: &Ctx, _: &Cluster, _: Progress, found: String) -> Result<Vec<String>> {
+        let without_log = self.0.chosen.iter().filter(|chosen| chosen.source.lacks_log);
+        let losses = without_log.map(|chosen| format!("{}: {}", chosen.source.place, chosen.loss));
+        Ok([found].into_iter().chain(losses).collect())
+    }
+
     /// A lost host can have returned since the plan, and etcd can have had quorum for a while.
     async fn safety_check(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
         let mut findings = check_lost(cluster, &cx.remote, &self.0).await;

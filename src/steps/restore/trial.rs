@@ -9,12 +9,15 @@ use crate::{
     backups::Blob,
     inspect::{FlagSource, Manifests, restore::LocalSnapshot},
     remote::{
-        Put,
+        Look, Put,
         op::{FirstMember, Owner, RestoreOp, staged},
         script::{node_setup::is_image, processes::Program},
     },
     steps::prelude::*,
 };
+
+/// [`RestoreOp::CopyTools`] needs one of these programs, unless etcd runs.
+const TOOL_SOURCES: [&str; 5] = ["crictl", "ctr", "docker", "podman", "/usr/local/bin/etcd"];
 
 /// Restores a snapshot on its host to the [`staged`] directory below `data`, and starts a temporary etcd on the result.
 pub struct Trial {
@@ -75,6 +78,25 @@ pub async fn add_tools(cx: &Ctx, host: &HostName, etcd_pid: Option<u32>, plan: &
     let bin = cx.backup_dir().join("bin");
     plan.run(host, RestoreOp::CopyTools { image, pid: etcd_pid, bin: bin.clone() });
     Ok(bin)
+}
+
+/// Blocks if a host has no way to get the binaries of a static pod that is down.
+pub async fn check_tools(cx: &Ctx, host: &HostName) -> Result<Option<Finding>> {
+    let is_running = cx.observed.host(host).is_some_and(|seen| seen.components.runs(Program::Etcd));
+    if is_running || !cx.layout(host).etcd.is_pod() {
+        return Ok(None);
+    }
+    let programs = TOOL_SOURCES.map(String::from).into();
+    let facts =
+        cx.on(host).prepared_facts(&Look::Facts { ports: Vec::new(), space: Vec::new(), programs }, None).await?;
+    Ok(facts.programs.is_empty().then(|| {
+        Finding::block(
+            Some(host),
+            trs!("it has no client for its container runtime"),
+            trs!("etcd is down, so banister has to copy etcd's binaries from its image."),
+            trs!("Install crictl (the package cri-tools) on this host, then run again."),
+        )
+    }))
 }
 
 /// Sends a snapshot from this machine to `path` in the run's directory on a host.

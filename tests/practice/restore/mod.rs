@@ -4,6 +4,7 @@ mod advice;
 mod afterwards;
 mod blocked;
 mod command;
+mod damaged_log;
 mod expired_cas;
 mod guard;
 mod interrupted;
