@@ -6,9 +6,14 @@ use futures::future::join_all;
 
 use super::{Rule, Site};
 use crate::{
-    cluster::{HostName, Node},
-    inspect::{Finding, Ready, api_at, read_nodes},
-    remote::{Target, etcd::EtcdLook, kube::KubeLook, timeout, tls},
+    cluster::{HostName, Node, Role},
+    inspect::{Finding, NodeSeen, Ready, api_at, read_nodes},
+    remote::{
+        Target,
+        etcd::{EtcdLook, Member},
+        kube::KubeLook,
+        timeout, tls,
+    },
 };
 
 const KUBELET_PORT: u16 = 10250;
@@ -108,6 +113,20 @@ impl Site {
         join_all(checks).await
     }
 
+    /// Whether the preflight check has found that the master of a Node is gone, or has lost its etcd data.
+    fn is_of_dead_master(&self, node: &NodeSeen) -> bool {
+        let Self { cluster, observed, .. } = self;
+        match cluster.masters.all().find(|master| node.has_address(master.address)) {
+            Some(master) if observed.host(&master.name).is_some() => observed.has_unusable_data(&master.name),
+            Some(master) => !observed.member(cluster, master).is_some_and(Member::in_quorum),
+            // A master whose member was removed counts as a new one, which most procedures leave out.
+            None => {
+                node.is_control_plane()
+                    && observed.hosts.iter().any(|host| host.role == Role::New && host.seen.is_err())
+            }
+        }
+    }
+
     pub(super) async fn read_health(&self, ended: &Ended) -> Health {
         if ended.all {
             return Health::default();
@@ -133,9 +152,9 @@ impl Site {
         match nodes {
             Ok(seen) => health.parts.extend(seen.nodes.into_iter().map(|node| {
                 let host = node.address.and_then(|address| hosts.get(&address)).map(|host| host.name.clone());
-                let is_lost = self.observed.is_lost_node(&self.cluster, &node);
+                let is_lost = self.observed.is_lost_node(&self.cluster, &node) || self.is_of_dead_master(&node);
                 let state = match node.ready {
-                    // Restored data shows its last status until the node controller notices.
+                    // A Node keeps its last status until the node controller notices, which needs a working API.
                     Ready::Yes if is_lost => Err(trs!("no response").into()),
                     Ready::Yes => Ok(()),
                     Ready::No(why) | Ready::Unknown(why) => Err(why),

@@ -47,8 +47,11 @@ impl Authorities {
         for (node, seen) in hosts.filter(|(node, _)| node.role != Role::Worker) {
             let Layout { etcd, kube } = cluster.layout(node);
             let has_wrong_etcd_key = seen.etcd.as_ref().is_some_and(|etcd| etcd.ca_key == Some(false));
-            let is_usable =
-                |key: &PathBuf| seen.ca_keys.contains(key) && !(has_wrong_etcd_key && *key == etcd.ca_key());
+            let is_wrong = |key: &PathBuf| {
+                (has_wrong_etcd_key && *key == etcd.ca_key())
+                    || seen.needs.as_ref().is_some_and(|needs| needs.has_wrong_ca_key(key))
+            };
+            let is_usable = |key: &PathBuf| seen.ca_keys.contains(key) && !is_wrong(key);
             for file in seen.all_certificates() {
                 let path = &file.path;
                 let (trust, of_layout) = match path {

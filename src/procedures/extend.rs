@@ -5,20 +5,22 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 
 use super::{
-    Examination, Procedure, Profile, Urgency, Workplace,
+    Examination, Procedure, Profile, Steps, Urgency, Workplace,
+    examination::Decision,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
+    renew::RESTART,
     transition::{self, context, examined},
 };
 use crate::{
     actions::UndoAction,
     cluster::{BackupName, Cluster, Node},
-    engine::{About, undo::Begun},
+    engine::{About, phase::up_to, undo::Begun},
     inspect::{
         Checked, ClockUse, Code, Finding, Observed, Remedy, Severity,
         transition::{ClusterCa, Work},
     },
-    steps::{Ctx, ca::extension, certs::hosts::now},
+    steps::{Ctx, ca::extension, certs::hosts::now, transition::Transition},
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,11 +31,23 @@ pub struct Extend {
     pub only_system: bool,
     /// See [`crate::steps::transition::Transition::precedes_restore`].
     pub precedes_restore: bool,
+    /// Whether it stays pending after the restarts, because etcd needs a repair before it accepts writes.
+    pub postpones_objects: bool,
 }
 
 impl Default for Extend {
     fn default() -> Self {
-        Self { days: 3650, only_system: false, precedes_restore: false }
+        Self { days: 3650, only_system: false, precedes_restore: false, postpones_objects: false }
+    }
+}
+
+/// The steps of an extension that write nothing to the API.
+struct UntilRestarts(Arc<Transition>);
+
+impl Decision for UntilRestarts {
+    fn steps(self: Arc<Self>, cx: &Ctx, steps: &mut Steps) {
+        Decision::steps(self.0.clone(), cx, steps);
+        steps.list.truncate(up_to(&steps.list, RESTART).len());
     }
 }
 
@@ -46,8 +60,10 @@ fn blocks(cluster: &Cluster, observed: &Observed) -> impl Fn(&Finding) -> bool +
                 && one.host.as_ref().is_none_or(|host| !cluster.is_worker(host))
         });
     let workers = cluster.workers.clone();
+    let is_restoring = observed.last_restore.as_ref().is_some_and(|last| !last.is_complete);
     move |finding| match finding.code {
-        Code::HostAddressChanged => true,
+        Code::HostAddressChanged | Code::EtcdAlarm => true,
+        Code::EtcdDataMissing | Code::EtcdDataDamaged => !is_restoring && finding.severity == Severity::Block,
         Code::FileMissing | Code::FileInvalid => finding.severity == Severity::Block,
         _ => {
             !is_rescue
@@ -73,8 +89,14 @@ impl Procedure for Extend {
                 Arc::make_mut(&mut checked.observed).findings.retain(|finding| finding.code != Code::RestoreUnfinished);
             }
             let blocks = blocks(&checked.cluster, &checked.observed);
+            let is_partial = self.postpones_objects || self.precedes_restore;
+            let is_next = |one: &Finding| one.remedy == Some(Remedy::Defrag) || one.is_about_unusable_data();
+            let blocks = |one: &Finding| blocks(one) && !(is_partial && is_next(one));
             let Some(cx) = context(checked, workplace, blocks) else { return Examination::default() };
             let planned = Box::pin(extension::plan(&cx, self.days, self.only_system, self.precedes_restore)).await;
+            if self.postpones_objects {
+                return examined(checked, planned.map(|all| UntilRestarts(Arc::new(all))), |part| &part.0);
+            }
             examined(checked, planned, |transition| transition)
         })
     }
@@ -118,7 +140,7 @@ impl Procedure for Extend {
     }
 
     fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        if self.precedes_restore {
+        if self.precedes_restore || self.postpones_objects {
             return Vec::new();
         }
         vec![

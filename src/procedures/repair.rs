@@ -182,7 +182,7 @@ impl Repair {
         let identity = Identity::of_run(&checked.cluster, &checked.observed, remote, &Mandate::default()).await;
         // If a run log is unreadable, the preparation of the run fails and says why.
         let Ok(history) = History::read(&*workplace.run_logs, &cluster, &identity, remote).await else { return false };
-        self.continues(&history, &self.backup_name(&cluster, workplace.now())).is_some_and(Runs::has_changes)
+        self.continues(&history, &self.backup_name(&cluster, workplace.now())).is_some_and(Runs::has_begun)
     }
 
     async fn inherited_restarts(&self, checked: &Checked, remote: &Reader, workplace: &Workplace) -> Tried {
@@ -207,7 +207,7 @@ impl Repair {
         checked.assume_etcd_access(&remote);
         let mut examination = match (&self.pending, agenda.0.first()) {
             (Some(goal), _) => delegate((**goal).clone(), checked, workplace).await,
-            (_, None | Some(Stage::Restart(_))) if self.may_settle && left.iter().any(may_pass) => {
+            _ if self.may_settle && left.iter().any(may_pass) && agenda.needs_settled_cluster(checked) => {
                 block_on(checked, &[]);
                 next.may_settle = false;
                 Round::Wait { is_impatient: !self.tried.iter().any(|one| matches!(one, Attempt::Restart(..))) }.into()
@@ -240,12 +240,10 @@ impl Repair {
             }
         };
         // The repair that they recommend is this one.
-        for finding in Arc::make_mut(&mut checked.observed)
-            .findings
-            .iter_mut()
-            .filter(|one| one.is_repairable() && one.severity < Severity::Block)
-        {
-            finding.fix.clear();
+        for finding in &mut Arc::make_mut(&mut checked.observed).findings {
+            if let Some(by_hand) = &finding.fix_by_hand {
+                finding.fix = if finding.severity == Severity::Block { by_hand.clone() } else { String::new() };
+            }
         }
         next.pending = examination.then.take().map(Box::new);
         Examination { then: Some(next.into()), ..examination }
@@ -281,9 +279,10 @@ impl Repair {
             }
             Stage::Restore => return delegate(self.restore(checked).into(), checked, workplace).await,
             Stage::FollowAddresses => return delegate(super::FollowAddresses.into(), checked, workplace).await,
-            Stage::PrepareCas | Stage::ExtendCas => {
+            Stage::PrepareCas | Stage::LoadCas | Stage::ExtendCas => {
                 let precedes_restore = matches!(stage, Stage::PrepareCas);
                 let extension = super::Extend { only_system: true, precedes_restore, ..super::Extend::default() };
+                let extension = super::Extend { postpones_objects: matches!(stage, Stage::LoadCas), ..extension };
                 return delegate(extension.into(), checked, workplace).await;
             }
             Stage::Defrag => return delegate(Defrag::default().into(), checked, workplace).await,

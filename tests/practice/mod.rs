@@ -10,6 +10,7 @@ mod discover;
 mod drills;
 mod endpoint;
 mod etcd_settings;
+mod fault_pairs;
 mod faults;
 mod faults_kube;
 mod firewall;

@@ -3,11 +3,12 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use banister::{
+    cluster::HostName,
     engine::event::Outcome,
     inspect::{Code, Finding, Severity},
     practice::Fault,
     procedures::{BackUp, Repair, Task, Undo},
-    remote::op::Owner,
+    remote::{Do, Io, Program, op::Owner},
 };
 
 use super::restore::outage::{Kill, MASTERS, Outage, Told, from, overwriting};
@@ -111,6 +112,67 @@ async fn all_keys_come_from_the_backup_even_if_the_repair_is_killed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_wrong_ca_key_is_a_warning_and_comes_from_another_master() {
+    let mut outage = cluster("kubeadm");
+    for name in ["front-proxy-ca.key", "etcd/ca.key"] {
+        for wrong in [String::new(), rcgen::KeyPair::generate().unwrap().serialize_pem()] {
+            let path = format!("{PKI}/{name}");
+            write(&outage, "master02", &path, wrong);
+            let observed = Box::pin(outage.session().check()).await.observed;
+            let found: Vec<_> = observed.findings.iter().filter(|one| one.severity > Severity::Info).collect();
+            let [finding] = found[..] else { panic!("{found:#?}") };
+            assert_eq!((finding.code, finding.severity), (Code::CaKeyMismatch, Severity::Warn));
+            assert!(finding.what.contains(&path) && finding.why.contains("cannot be renewed"), "{finding:?}");
+            repair(&mut outage).await.ends(Outcome::Done);
+            assert_eq!(read(&outage, "master02", &path), read(&outage, "master01", &path));
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_directory_gets_all_files_of_the_backup_and_a_lost_ca_gets_no_others() {
+    let mut outage = cluster("kubeadm");
+    let files = |outage: &Outage| -> Vec<_> {
+        outage.desk.host("master02", |host| host.files.below(PKI.as_ref()).map(|(path, _)| path.clone()).collect())
+    };
+    let unneeded = format!("{PKI}/etcd/healthcheck-client.key");
+    write(&outage, "master02", &unneeded, rcgen::KeyPair::generate().unwrap().serialize_pem());
+    let before = files(&outage);
+    Box::pin(outage.run(Task::whole(BackUp::default()))).await.ends(Outcome::Done);
+    delete(&outage, "master02", PKI);
+    repair(&mut outage).await.ends(Outcome::Done);
+    assert_eq!(files(&outage), before);
+
+    delete(&outage, "master02", &unneeded);
+    delete(&outage, "master02", &format!("{PKI}/etcd/ca.crt"));
+    repair(&mut outage).await.ends(Outcome::Done);
+    assert_eq!(read(&outage, "master02", &unneeded), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn static_pods_restart_after_a_boot_without_the_api() {
+    let outage = cluster("kubeadm");
+    let host = HostName::new("master01");
+    outage.strike(&MASTERS, |host| Fault::HostDown { host });
+    outage.fix(&["master01"], |host| Fault::HostDown { host });
+    for program in [Program::Etcd, Program::Scheduler] {
+        let pid = || {
+            outage.desk.practice.with(|world| {
+                let mut all = world.kube.processes.iter();
+                all.find(|one| one.host == host && one.program() == program.name() && one.exists()).unwrap().pid
+            })
+        };
+        let old = pid();
+        let manifest = format!("/etc/kubernetes/manifests/{}.yaml", program.name()).into();
+        let restart = Do::RestartPod { manifest, program, seconds: 180 }.into();
+        let output = outage.desk.remote().run(&host, &restart, Io::default()).await;
+        assert_eq!(output.unwrap().stderr, "");
+        outage.desk.rest().await;
+        assert_ne!(pid(), old);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_master_with_its_own_token_key_gets_that_of_the_others_and_an_undo_returns_it() {
     let mut outage = cluster("kubeadm");
     let path = format!("{PKI}/sa.key");
@@ -164,6 +226,17 @@ async fn the_restarts_of_an_interrupted_repair_follow_its_other_stages_and_prece
     let started = outage.processes().into_iter().filter(|process| !processes.contains(process));
     let hosts: BTreeSet<_> = started.map(|(host, _)| host.to_string()).collect();
     assert_eq!(hosts, ["master02".to_owned()].into(), "banister knows that the scheduler on master03 needs no restart");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_undo_does_not_bring_back_an_unusable_file() {
+    let mut outage = cluster("kubeadm");
+    let path = "/etc/kubernetes/admin.conf";
+    write(&outage, "master01", path, String::new());
+    repair(&mut outage).await.ends(Outcome::Done);
+    let repaired = read(&outage, "master01", path);
+    let told = Box::pin(outage.run(Task::whole(Undo))).await;
+    assert_eq!(read(&outage, "master01", path), repaired, "{}", told.text);
 }
 
 #[tokio::test(start_paused = true)]

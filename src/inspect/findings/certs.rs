@@ -56,7 +56,13 @@ fn check_ca_keys(view: &View<'_>) {
         );
     }
     let usable = existing().any(|(_, matches)| *matches);
-    for (node, _) in existing().filter(|(_, matches)| !matches) {
+    // The rule for files reports these, with the way to repair them.
+    let is_reported = |node: &Node| {
+        let needs = view.current().find(|(own, _)| *own == node).and_then(|(_, seen)| seen.needs.as_ref());
+        (usable || !must_sign)
+            && needs.is_some_and(|needs| needs.has_wrong_ca_key(&view.cluster.layout(node).etcd.ca_key()))
+    };
+    for (node, _) in existing().filter(|(node, matches)| !matches && !is_reported(node)) {
         view.on(*node).add(
             Code::CaKeyMismatch,
             if usable || !must_sign { Severity::Warn } else { Severity::Block },

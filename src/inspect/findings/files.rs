@@ -41,7 +41,9 @@ fn cause(host: HostNeeds<'_>, fault: &Fault) -> RootCause {
     let file = &host.needs.files[&fault.path];
     let (code, what) = describe(fault, file);
     let readers = listed(file.readers.iter().map(|program| program.name()));
+    let is_only_for_signing = readers.is_empty() && file.is(Format::CaKey);
     let why = match &fault.problem {
+        _ if is_only_for_signing => tr!("The certificates of this CA cannot be renewed without its key."),
         _ if readers.is_empty() => tr!("No component reads this file, but kubectl and banister need it on this host."),
         Problem::Damaged(_) | Problem::WrongKey(_) => {
             tr!("{readers} cannot start without a valid file, so this host would not survive a reboot.", readers)
@@ -56,7 +58,7 @@ fn cause(host: HostNeeds<'_>, fault: &Fault) -> RootCause {
         && of_pairs.chain(of_anchors).all(|channel| matches!(channel, Channel::FrontProxy | Channel::KubeletClient));
     let is_minor = readers.is_empty() || !host.is_witness() || is_optional || fault.problem == Problem::WrongTokenKey;
     let finding = Finding {
-        code,
+        code: if is_only_for_signing { Code::CaKeyMismatch } else { code },
         severity: if is_minor { Severity::Warn } else { Severity::Block },
         subject: Some(Subject::File(fault.path.clone())),
         ..Finding::block(Some(&fault.host), what, why, by_hand(host, fault, file))
@@ -128,6 +130,10 @@ fn by_hand(host: HostNeeds<'_>, fault: &Fault, file: &NeededFile) -> String {
         (Problem::Damaged(Damage::Denied), _) if file.is(Format::Executable) => {
             tr!("Run `chmod 755 {path}` on this host.", path)
         }
+        _ if file.readers.is_empty() && file.is(Format::CaKey) => tr!(
+            "Restore the key from your own backup. If the key of this CA is kept outside the cluster, delete {path}.",
+            path
+        ),
         (Problem::WrongServer(_), _) => tr!("Correct `server:` in this file, then restart the component."),
         _ if file.is(Format::Executable) => {
             tr!("Reinstall the same version of its package, or copy the binary from another master.")

@@ -88,7 +88,7 @@ fn check_connections(view: &View<'_>) {
         };
         let fix = if remedy == Some(Remedy::Restore) {
             tr!("Start the host: etcd needs it for quorum. If too many masters are permanently lost, power \
-                 them off and use `banister restore`.")
+                 them off and run `banister repair`, which fixes what `banister restore` needs and then runs it.")
         } else if node.role == Role::Etcd && is_dead && !lacks_quorum {
             tr!(
                 "{advice} If it is permanently lost, power it off and replace it: give it `remove: true` in \

@@ -57,8 +57,8 @@ pub(super) fn check(view: &View<'_>) {
             tr!("etcd has lost quorum: {now}", now = etcd.voters().sentence()),
             trs!("The Kubernetes API is down. Pods keep running, but nothing can be changed."),
             trs!(
-                "Start the masters that are down. If they are permanently lost, use `banister restore`. Do not \
-                 restart etcd on the others."
+                "Start the masters that are down. If they are permanently lost, run `banister repair`, which \
+                 fixes what `banister restore` needs and then runs it. Do not restart etcd on the others."
             ),
         );
     } else if etcd.leader().is_none() {

@@ -18,6 +18,8 @@ use crate::{
 pub enum Format {
     Certificate,
     Key,
+    /// The key of a CA, which may have a passphrase.
+    CaKey,
     /// Public keys, or private keys or certificates that contain them.
     PublicKeys,
     Kubeconfig,
@@ -93,6 +95,9 @@ impl Parsed {
             match format {
                 Format::Certificate if parsed.certs.is_empty() => return Err(tr!("it contains no valid certificate")),
                 Format::Key if parsed.key.is_none() => return Err(tr!("it contains no usable private key")),
+                Format::CaKey if parsed.key.is_none() && !contains(content, "ENCRYPTED") => {
+                    return Err(tr!("it contains no usable private key"));
+                }
                 Format::PublicKeys if !contains(content, "-----END ") => return Err(tr!("it contains no public key")),
                 Format::Settings => check_settings(content)?,
                 _ => {}

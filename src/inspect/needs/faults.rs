@@ -56,6 +56,11 @@ pub fn find_faults(cluster: &Cluster, hosts: &[HostNeeds<'_>]) -> Vec<Fault> {
             }
         }
         host.needs.pairs.iter().for_each(|pair| search.check_pair(pair));
+        for (key, ca) in &host.needs.ca_of_key {
+            if !search.has(ca) && host.needs.has_wrong_ca_key(key) {
+                search.add(key, Problem::WrongKey(ca.clone()));
+            }
+        }
         search.check_token_keys();
         search.check_servers();
         all.extend(search.found);

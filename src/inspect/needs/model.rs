@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{Damage, Format, Parsed};
+use super::{Damage, Format, KeyId, Parsed};
 use crate::{
     cluster::{Node, Role},
     inspect::{ApiOfNode, Component},
@@ -95,6 +95,8 @@ pub struct Needs {
     pub files: BTreeMap<PathBuf, NeededFile>,
     pub pairs: BTreeSet<Pair>,
     pub anchors: BTreeSet<Anchor>,
+    /// The CA file that each key of a CA lies beside.
+    pub ca_of_key: BTreeMap<PathBuf, PathBuf>,
     /// The files with the key that signs service account tokens, and those with the keys that verify them.
     pub token_signers: BTreeSet<PathBuf>,
     pub token_verifiers: BTreeSet<PathBuf>,
@@ -122,6 +124,16 @@ impl Needs {
     /// The CAs in a CA file or a kubeconfig.
     pub fn cas(&self, path: &Path) -> &[CertInfo] {
         self.parsed(path).map_or(&[], |parsed| &parsed.cas)
+    }
+
+    /// Whether the key of a CA is damaged, or belongs to none of the CAs beside it.
+    pub fn has_wrong_ca_key(&self, key: &Path) -> bool {
+        let Some(cas) = self.ca_of_key.get(key).map(|ca| self.cas(ca)) else { return false };
+        self.parsed(key).is_none_or(|file| {
+            matches!(file.key, Some(KeyId::Known(_)))
+                && !cas.is_empty()
+                && !cas.iter().any(|ca| file.has_key(&ca.key_fingerprint))
+        })
     }
 
     pub fn is_anchor(&self, path: &Path) -> bool {

@@ -158,10 +158,11 @@ impl Reading<'_> {
                 needs.need(None, &kube.dir.join("admin.conf"), Format::Kubeconfig);
             }
         }
-        let keys: Vec<_> = needs.anchors.iter().flat_map(|anchor| keys_beside(&anchor.path)).collect();
-        for key in keys.iter().filter(|key| self.seen.ca_keys.contains(key)) {
-            // It may have a passphrase.
-            needs.need(None, key, Format::Unknown);
+        for ca in needs.anchors.clone().into_iter().map(|anchor| anchor.path) {
+            for key in keys_beside(&ca).into_iter().filter(|key| self.seen.ca_keys.contains(key)) {
+                needs.need(None, &key, Format::CaKey);
+                needs.ca_of_key.insert(key, ca.clone());
+            }
         }
     }
 

@@ -15,7 +15,7 @@ use crate::{
         needs::{Fault, find_faults},
     },
     lang::listed,
-    remote::{FileKind, Program, Reader},
+    remote::{FileKind, Program, Reader, etcd::Member},
 };
 
 #[derive(Debug, Clone)]
@@ -28,6 +28,8 @@ pub enum Stage {
     FollowAddresses,
     /// The part of an extension that needs no etcd. A restore needs valid CAs, and the rest of the extension follows it.
     PrepareCas,
+    /// The part of an extension that writes nothing to the API. The next check shows whether etcd accepts writes.
+    LoadCas,
     ExtendCas,
     Renew,
     Restore,
@@ -48,6 +50,7 @@ pub enum Attempt {
     Rejoin(HostName),
     FollowAddresses,
     PrepareCas,
+    LoadCas,
     ExtendCas,
     Renew,
     Restore,
@@ -82,25 +85,53 @@ impl Agenda {
         let mut stuck = services::stuck(checked);
         stuck.retain(|one| !tried.contains(&Attempt::Restart(one.host.clone(), one.program)));
         let wants = |remedy| problems.iter().flat_map(|one| one.with_causes()).any(|one| one.remedy == Some(remedy));
-        let mut stages = vec![Stage::Mend { files, services }];
-        let [first_of_cas, rest_of_cas] = if wants(Remedy::ExtendCas) { around_restore(checked) } else { [None, None] };
-        stages.extend(first_of_cas);
-        stages.extend(wants(Remedy::Renew).then_some(Stage::Renew));
-        stages.push(if members::needs_restore(checked) {
-            Stage::Restore
-        } else {
-            Stage::Rejoin(members::to_rejoin(checked))
-        });
-        stages.extend(rest_of_cas);
-        stages.extend(wants(Remedy::Defrag).then_some(Stage::Defrag));
+        let untried = |stages: Vec<Option<Stage>>| -> Vec<Stage> {
+            stages.into_iter().flatten().filter(|stage| !stage.attempts().is_subset(tried)).collect()
+        };
+        let is_urgent = |remedy| wants(remedy) && is_urgent(checked, remedy);
+        let [first_of_cas, rest_of_cas] = if is_urgent(Remedy::ExtendCas) { extension(checked) } else { [None, None] };
+        let of_etcd =
+            if members::needs_restore(checked) { Stage::Restore } else { Stage::Rejoin(members::to_rejoin(checked)) };
+        // These work in an outage.
+        let mut stages = untried(vec![
+            Some(Stage::Mend { files, services }),
+            first_of_cas,
+            is_urgent(Remedy::Renew).then_some(Stage::Renew),
+            Some(of_etcd),
+        ]);
         // Any other change in the cluster file is not a repair.
         let only_rejoins = cluster.removed_hosts().map(|old| cluster.rejoins(old)).eq(cluster.new_hosts().map(Some));
-        stages.extend((wants(Remedy::Rejoin) && only_rejoins).then_some(Stage::Reinstall));
-        stages.retain(|stage| !stage.attempts().is_subset(tried));
+        // These need etcd, and all after the first one write to it.
+        let with_etcd = untried(vec![
+            wants(Remedy::Defrag).then_some(Stage::Defrag),
+            rest_of_cas,
+            (wants(Remedy::Rejoin) && only_rejoins).then_some(Stage::Reinstall),
+        ]);
+        stuck.retain(|one| with_etcd.is_empty() || one.program == Program::Etcd);
         if stages.is_empty() && !stuck.is_empty() {
             stages.push(Stage::Restart(stuck));
         }
+        stages.extend(with_etcd);
+        // These only prevent an outage, and need a healthy cluster. Replacing a dead master does not wait for them.
+        let is_due = |remedy| wants(remedy) && !is_urgent(remedy) && !wants(Remedy::Replace);
+        stages.extend(untried(vec![
+            is_due(Remedy::ExtendCas).then_some(Stage::ExtendCas),
+            is_due(Remedy::Renew).then_some(Stage::Renew),
+        ]));
         Self(stages)
+    }
+
+    /// Whether components that are still starting would block the first stage, or make it unnecessary.
+    pub fn needs_settled_cluster(&self, checked: &Checked) -> bool {
+        match self.0.first() {
+            None | Some(Stage::Restart(_)) => true,
+            Some(Stage::Defrag) => {
+                !checked.observed.etcd.as_ref().is_ok_and(|etcd| etcd.members.iter().all(Member::in_quorum))
+            }
+            Some(Stage::ExtendCas) => !is_urgent(checked, Remedy::ExtendCas),
+            Some(Stage::Renew) => !is_urgent(checked, Remedy::Renew),
+            Some(_) => false,
+        }
     }
 
     /// Whether the first stage provides the certificates for a restore.
@@ -132,6 +163,7 @@ impl Agenda {
         let outages = checked.observed.hosts.iter().flat_map(|host| &host.seen).flat_map(|seen| &seen.outages);
         let explained = outages.filter(|outage| outage.has_own_cause() && outage.cause().is_some());
         let explained: Vec<_> = explained.map(|outage| outage.part.name().to_owned()).collect();
+        let is_one_procedure = matches!(self.0.as_slice(), [_] | [Stage::LoadCas, Stage::ExtendCas]);
         for finding in &mut Arc::make_mut(&mut checked.observed).findings {
             let Some(stage) = self.0.iter().find(|stage| finding.severity > Severity::Info && stage.handles(finding))
             else {
@@ -148,7 +180,11 @@ impl Agenda {
                     fix = finding.fix
                 ),
                 // These procedures have commands of their own, which the fix names.
-                Stage::ExtendCas | Stage::Renew | Stage::Defrag | Stage::Reinstall if self.0.len() == 1 => continue,
+                Stage::LoadCas | Stage::ExtendCas | Stage::Renew | Stage::Defrag | Stage::Reinstall
+                    if is_one_procedure =>
+                {
+                    continue;
+                }
                 // Starting the lost masters loses less.
                 Stage::Restore if !is_about_data(finding) => continue,
                 _ => tr!("Run `{command}`. It will {plan}.", command, plan = self.outline()),
@@ -157,17 +193,29 @@ impl Agenda {
     }
 }
 
-/// The stages that extend the CAs before and after the restore, if one is needed.
-fn around_restore(checked: &Checked) -> [Option<Stage>; 2] {
+/// Whether a remedy for certificates has to end a fault, and does not only prevent one.
+fn is_urgent(checked: &Checked, remedy: Remedy) -> bool {
+    let mut all = problems(checked).into_iter().flat_map(Finding::with_causes);
+    all.any(|one| one.remedy == Some(remedy) && one.code != Code::CertExpiresSoon)
+}
+
+/// The stages of an urgent extension of the CAs: one before etcd is repaired, and one after that.
+fn extension(checked: &Checked) -> [Option<Stage>; 2] {
     let findings = || checked.observed.all_findings();
     let has = |code| findings().any(|one| one.code == code && one.remedy == Some(Remedy::ExtendCas));
     // Only a new restore restarts the whole control plane.
     let continues = findings().any(|one| matches!(one.code, Code::RestoreUnfinished | Code::RestoreOldMember));
-    if !members::needs_restore(checked) || (continues && has(Code::CertExpired)) {
-        return [Some(Stage::ExtendCas), None];
+    if continues && has(Code::CertExpired) {
+        [Some(Stage::ExtendCas), None]
+    } else if members::needs_restore(checked) {
+        [(!continues).then_some(Stage::PrepareCas), Some(Stage::ExtendCas)]
+    } else if checked.observed.etcd.as_ref().is_ok_and(|etcd| etcd.alarms.is_empty())
+        && !findings().any(Finding::is_about_unusable_data)
+    {
+        [Some(Stage::ExtendCas), None]
+    } else {
+        [Some(Stage::LoadCas), Some(Stage::ExtendCas)]
     }
-    let is_needed = !continues && (has(Code::CertExpired) || has(Code::TransitionUnfinished));
-    [is_needed.then_some(Stage::PrepareCas), Some(Stage::ExtendCas)]
 }
 
 async fn new_files(checked: &Checked, remote: &Reader, search: &BackupSearch<'_>, tried: &Tried) -> Vec<NewFile> {
@@ -192,12 +240,18 @@ async fn new_files(checked: &Checked, remote: &Reader, search: &BackupSearch<'_>
         let dir = remote.on(&file.host).stat(file.path.parent().unwrap_or(&file.path)).await;
         file.lacks_dir = dir.is_ok_and(|dir| dir.kind == FileKind::Absent);
     }
-    [files, manifests].concat()
+    // These come first: once a needed file is back, an interrupted repair could no longer tell that they were lost.
+    let mut neighbors = Vec::new();
+    for file in files::neighbors(checked, &library, &files) {
+        if remote.on(&file.host).stat(&file.path).await.is_ok_and(|state| state.kind == FileKind::Absent) {
+            neighbors.push(file);
+        }
+    }
+    [neighbors, files, manifests].concat()
 }
 
 fn is_about_data(finding: &Finding) -> bool {
-    let codes = [Code::EtcdDataDamaged, Code::EtcdDataMissing, Code::EtcdStartedEmpty];
-    finding.with_causes().any(|one| codes.contains(&one.code))
+    finding.with_causes().any(|one| one.is_about_unusable_data() || one.code == Code::EtcdStartedEmpty)
 }
 
 impl Stage {
@@ -215,6 +269,7 @@ impl Stage {
             Self::Rejoin(nodes) => nodes.iter().map(|node| Attempt::Rejoin(node.name.clone())).collect(),
             Self::FollowAddresses => [Attempt::FollowAddresses].into(),
             Self::PrepareCas => [Attempt::PrepareCas].into(),
+            Self::LoadCas => [Attempt::LoadCas].into(),
             Self::ExtendCas => [Attempt::ExtendCas].into(),
             Self::Renew => [Attempt::Renew].into(),
             Self::Restore => [Attempt::Restore].into(),
@@ -236,6 +291,7 @@ impl Stage {
             Self::Restart(services) => kicks(services).join(trs!("; then ")),
             Self::FollowAddresses => tr!("update etcd, certificates and settings for the new addresses"),
             Self::PrepareCas => tr!("write valid CA certificates for the restore"),
+            Self::LoadCas => tr!("restart the control plane with valid CA certificates"),
             Self::ExtendCas => tr!("extend the CAs"),
             Self::Renew => tr!("renew the certificates"),
             Self::Restore => tr!("restore etcd from the best intact source"),
@@ -275,7 +331,7 @@ impl Stage {
             }
             Self::Restore => finding.remedy == Some(Remedy::Restore) || is_about_data(finding),
             Self::FollowAddresses => matches!(finding.remedy, Some(Remedy::FollowAddresses | Remedy::Restore)),
-            Self::PrepareCas | Self::ExtendCas => finding.remedy == Some(Remedy::ExtendCas),
+            Self::PrepareCas | Self::LoadCas | Self::ExtendCas => finding.remedy == Some(Remedy::ExtendCas),
             Self::Renew => finding.remedy == Some(Remedy::Renew),
             Self::Defrag => finding.remedy == Some(Remedy::Defrag),
             Self::Reinstall => finding.remedy == Some(Remedy::Rejoin),

@@ -88,6 +88,43 @@ pub(super) fn plan(checked: &Checked, library: &mut Library, is_wanted: impl Fn(
     }
 }
 
+/// The backup's other files in each directory that has lost a CA and all other needed files. No component reads them, but
+/// kubeadm and administrators do, such as etcd's `healthcheck-client.crt`.
+pub(super) fn neighbors(checked: &Checked, library: &Library, planned: &[NewFile]) -> Vec<NewFile> {
+    let key_of = |pem: &SecretBytes| Some(CertInfo::from_pem(pem.expose()).ok()?.key_fingerprint);
+    let mut all = Vec::new();
+    for HostNeeds { node, needs } in checked.observed.needs(&checked.cluster).into_iter().filter(HostNeeds::is_witness)
+    {
+        let own = || planned.iter().filter(|file| file.host == node.name);
+        let is_saved_ca = |file: &&NewFile| {
+            let saved = library.in_backup(node, &file.path).and_then(|saved| key_of(&saved.content));
+            needs.is_anchor(&file.path) && saved.is_some() && saved == key_of(&file.content)
+        };
+        let is_emptied = |dir: &&Path| {
+            needs.files.iter().all(|(path, file)| path.parent() != Some(dir) || file.existing().is_none())
+        };
+        let dirs: Vec<_> = own().filter(is_saved_ca).filter_map(|file| file.path.parent()).filter(is_emptied).collect();
+        for entry in
+            library.entries(node).iter().filter(|entry| dirs.iter().any(|dir| entry.path.parent() == Some(dir)))
+        {
+            let is_other = !needs.files.contains_key(&entry.path) && own().all(|file| file.path != entry.path);
+            let saved = library.in_backup(node, &entry.path).filter(|_| is_other);
+            all.extend(saved.map(|Candidate { content, origin }| NewFile {
+                host: node.name.clone(),
+                path: entry.path.clone(),
+                content,
+                mode: entry.mode,
+                owner: entry.owner.clone(),
+                origin,
+                replaces: None,
+                manifest_of: None,
+                lacks_dir: false,
+            }));
+        }
+    }
+    all
+}
+
 /// Whether a host has a foreign CA and no certificate of this cluster. It may serve another cluster, so it gets no keys.
 fn is_stranger(host: HostNeeds<'_>, faults: &[Fault]) -> bool {
     let own = || faults.iter().filter(|fault| fault.host == host.node.name);
@@ -240,6 +277,7 @@ impl Case<'_> {
             _ if self.file.is(Format::Kubeconfig) => self.alone(self.kubeconfigs(problem)),
             _ if needs.is_anchor(self.path) => self.authorities(),
             (_, Some(pair)) => self.pairs(pair),
+            _ if self.file.is(Format::CaKey) => self.alone(self.of_peers().into_iter().chain(self.ca_key())),
             _ if needs.token_signers.contains(self.path) || needs.token_verifiers.contains(self.path) => {
                 self.alone(self.token_keys())
             }
@@ -292,6 +330,12 @@ impl Case<'_> {
             proposal.extend(lost.filter_map(|key| Some((key.clone(), self.saved(&key).filter(fits)?))));
         }
         proposals
+    }
+
+    fn ca_key(self) -> Option<Candidate> {
+        let needs = self.host.needs;
+        let cas = needs.cas(needs.ca_of_key.get(self.path).filter(|_| self.host.is_witness())?);
+        cas.iter().find_map(|ca| Some(self.planner.find_key(&ca.key_fingerprint)?.1))
     }
 
     fn token_keys(self) -> Vec<Candidate> {

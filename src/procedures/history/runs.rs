@@ -92,6 +92,11 @@ impl Runs {
         Ok(Continued { ledger, earlier: undoable.into_steps() })
     }
 
+    /// Whether they have started a change, even one that has no rollback.
+    pub(in crate::procedures) fn has_begun(&self) -> bool {
+        self.has_approval
+    }
+
     pub(in crate::procedures) fn has_changes(&self) -> bool {
         self.undoable > 0 || self.has_permanent_change
     }

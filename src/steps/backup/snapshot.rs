@@ -143,6 +143,14 @@ impl StepOn<Cluster> for Snapshot {
         }
     }
 
+    /// A change of masters has its own findings about etcd's members and alarms.
+    async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        if cluster.changes_hosts() || find_snapshot(cx).await.is_some() {
+            return Ok(Vec::new());
+        }
+        crate::steps::safety::check_quorum(cx, ABOUT.etcd, None, &[]).await
+    }
+
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let (node, at_least) = choose_member(cx, &seen.members)?;
         let host = &node.name;

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::limits;
 use crate::{
     formats::substitution::Bundle,
-    inspect::transition::{ClusterCa, Work},
+    inspect::transition::{ClusterCa, Purpose, Work},
     pki::{BACKDATED, CertInfo, authority, day},
     steps::{
         certs::hosts::now,
         prelude::*,
-        transition::{Draft, Transition, some_of},
+        transition::{Draft, Transition, restart::missing_voters, some_of},
     },
 };
 
@@ -108,6 +108,18 @@ fn later_version(draft: &mut Draft<'_>, ca: &ClusterCa, lifetime: i64) -> Result
     let is_begun =
         draft.transition.record.pending.contains_key(&Work::Extension) || (has_older_copies && left > lifetime / 2);
     if left > lifetime - DAY || (is_begun && !is_due && has_older_copies) {
+        return Ok(newest);
+    }
+    // etcd loads a CA only when it starts. As long as it has quorum with this one, the other CAs need not wait for it.
+    let etcd = draft.cx.observed.etcd.as_ref().ok().filter(|_| !draft.transition.precedes_restore);
+    let down = etcd.map(|etcd| missing_voters(etcd, &[])).unwrap_or_default();
+    if ca.purposes.contains(&Purpose::Etcd) && !down.is_empty() && left > 0 && !has_older_copies {
+        draft.transition.leftovers.push(tr!(
+            "etcd's CA was not extended, and still expires on {day}, because etcd cannot restart without {names}; \
+             start or replace that member, then run `banister ca extend` again",
+            day = day(newest.not_after),
+            names = join(down)
+        ));
         return Ok(newest);
     }
     if let Some(key) = draft.keys.get(&newest.key_fingerprint).filter(|_| newest.is_self_issued()) {

@@ -51,7 +51,8 @@ pub(super) fn stays_down(cx: &Ctx, node: &Node, program: Program) -> bool {
     let outages = cx.observed.host(&node.name).into_iter().flat_map(|seen| &seen.outages);
     outages.filter(|outage| outage.is(program)).any(|outage| {
         let needs_node = outage.is_pod() || program == Program::Kubelet;
-        is_lasting(outage) || (needs_node && outage.state != State::NotReady && is_node_broken(cx, node))
+        let lacks_data = program == Program::Etcd && cx.observed.has_unusable_data(&node.name);
+        lacks_data || is_lasting(outage) || (needs_node && outage.state != State::NotReady && is_node_broken(cx, node))
     })
 }
 
@@ -136,8 +137,8 @@ pub fn admin_apis(cx: &Ctx) -> Vec<ApiAt> {
     usable.filter_map(|master| api_of(cx, master)).collect()
 }
 
-/// Like [`Ctx::daemon`], but `None` if a restart could not finish or could not be verified. A kubelet that has not reached
-/// the API since its start stops no static pod.
+/// Like [`Ctx::daemon`], but `None` if a restart could not finish or could not be verified. Without kubelet, no static pod
+/// starts again.
 pub(super) fn restartable(cx: &Ctx, node: &Node, component: &Component) -> Option<Daemon> {
     let daemon = cx.daemon(node, component)?;
     let is_stuck_pod = matches!(component.runs, Runs::StaticPod(_)) && stays_down(cx, node, Program::Kubelet);

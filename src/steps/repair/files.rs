@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    inspect::repair::NewFile,
+    inspect::{needs::Damage, repair::NewFile},
     pki::{CertInfo, SanDiff, sha256_hex},
     remote::op::Owner,
     steps::prelude::*,
@@ -19,6 +19,14 @@ impl WriteFiles {
             now.sha256 != Some(sha256_hex(new.content.expose())) || now.mode != new.mode || now.owner() != new.owner
         })
     }
+}
+
+/// An undo must not leave a component with a file that it cannot parse, or with half of an old key pair.
+fn was_usable(cx: &Ctx, new: &NewFile) -> bool {
+    let Some(needs) = cx.observed.host(&new.host).and_then(|seen| seen.needs.as_ref()) else { return true };
+    let pairs = needs.pairs.iter().map(|pair| [&pair.cert, &pair.key]).filter(|pair| pair.contains(&&new.path));
+    let mut files = pairs.flatten().chain([&new.path]).filter_map(|path| needs.files.get(path));
+    !files.any(|file| matches!(file.damage, Some(Damage::Missing | Damage::Invalid(_))))
 }
 
 async fn add_write(cx: &Ctx, new: &NewFile, now: &FileState, plan: &mut Plan) -> Result<()> {
@@ -57,8 +65,7 @@ async fn add_write(cx: &Ctx, new: &NewFile, now: &FileState, plan: &mut Plan) ->
             origin
         ));
     }
-    // An undo must not take a file from a component that needs it.
-    if old.is_some() {
+    if old.is_some() && was_usable(cx, new) {
         plan.write(edit);
     } else {
         plan.write_without_undo(edit);
@@ -107,7 +114,7 @@ impl StepOn<Node> for WriteFiles {
             add_write(cx, new, now, plan).await?;
         }
         if plan.undo.is_empty() {
-            plan.show_no_undo(trs!("not needed: it only adds files"));
+            plan.show_no_undo(trs!("not needed: it only replaces missing or unusable files"));
         }
         Ok(())
     }

@@ -35,6 +35,8 @@ pub struct Found {
     members: Membership,
     /// Whether components still run on the data of a different etcd cluster.
     serves_other_data: bool,
+    /// Whether kubelet still starts the etcd of a member that someone else has removed.
+    has_stale_pod: bool,
 }
 
 impl RemoveBroken {
@@ -51,11 +53,17 @@ impl StepOn<Node> for RemoveBroken {
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Found> {
         let is_foreign = self.master.stored.is_some_and(|id| id != self.recovery.record.cluster);
         let running = Part::running(&cx.remote, &node.name, &parts(cx, &self.master, &POD_PROGRAMS)).await?;
-        Ok(Found { members: cx.membership().await?, serves_other_data: is_foreign && !running.is_empty() })
+        let members = cx.membership().await?;
+        let is_removed = members.by_peer_url(&self.master.peer_urls()[0]).is_none();
+        let has_stale_pod = match cx.layout(node).etcd.manifest().filter(|_| is_removed) {
+            Some(manifest) => cx.on(&node.name).stat(manifest).await?.kind != FileKind::Absent,
+            None => false,
+        };
+        Ok(Found { members, serves_other_data: is_foreign && !running.is_empty(), has_stale_pod })
     }
 
     fn probe(&self, _: &Ctx, _: &Node, found: &Found) -> Probe {
-        if self.old(&found.members).is_some() || found.serves_other_data {
+        if self.old(&found.members).is_some() || found.serves_other_data || found.has_stale_pod {
             Probe::Todo(tr!("its member has no usable data"))
         } else {
             Probe::Done(tr!("its old member is removed"))

@@ -18,13 +18,17 @@ use crate::{
         restart_in_pod::RestartInPod,
         run::RunOps,
     },
-    cluster::Role,
+    cluster::{Role, quorum},
     formats::addresses,
     inspect::{
         Component, Components, read_running, side_by_side,
         transition::{ProcessId, Record, Runner, Wave, Work},
     },
-    remote::{Program, etcd::Member, op::UnitVerb},
+    remote::{
+        Program, clean,
+        etcd::{Member, Membership},
+        op::UnitVerb,
+    },
     steps::{certs::batches::restart_in_batches, prelude::*},
 };
 
@@ -137,12 +141,22 @@ impl Restart {
                 }
             }
         }
-        if self.transition.precedes_restore {
+        if self.transition.precedes_restore || cx.observed.has_unusable_data(host) {
             // The others could not become healthy without etcd. Their processes are still recorded as outdated.
             stale.components.retain(|one| one.program == Program::Kubelet);
         }
         Ok(stale)
     }
+}
+
+/// The names of the voters that are down, if a working etcd cannot restart a member without them. Those on the `restarted`
+/// hosts do not count, because they start first.
+pub(in crate::steps) fn missing_voters(etcd: &Membership, restarted: &[&HostName]) -> Vec<String> {
+    let is_restarted = |member: &Member| member.host.as_ref().is_some_and(|host| restarted.contains(&host));
+    let down = etcd.members.iter().filter(|one| !one.learner && !one.in_quorum() && !is_restarted(one));
+    let names: Vec<_> = down.map(|member| clean::line(&member.name)).collect();
+    let total = etcd.voters().total;
+    if etcd.leader().is_some() && total - names.len() <= quorum(total) { names } else { Vec::new() }
 }
 
 /// A kubelet that restarts also reads the manifests, and forgets the back-off of its pods.
@@ -204,7 +218,8 @@ async fn restart_servers(cx: &Ctx, hosts: &[Stale], plan: &mut Plan) {
     }
     plan.in_parallel(idle);
     // An interrupted run can have left one of them starting.
-    for master in cx.answering().filter(|master| due.iter().all(|(host, _)| host.node != **master)) {
+    let able = cx.answering().filter(|master| !cx.observed.has_unusable_data(&master.name));
+    for master in able.filter(|master| due.iter().all(|(host, _)| host.node != **master)) {
         plan.wait(ApiserverHealthy(cx.api_at(master)), SETTLES);
     }
     serving.sort_by_key(|restart| {
@@ -248,6 +263,24 @@ impl StepOn<Cluster> for Restart {
         let reads: Vec<_> = due.map(|node| self.read_host(cx, node, &wave)).collect();
         let hosts = side_by_side(reads).try_collect().await?;
         Ok(State { record, hosts })
+    }
+
+    async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        let etcd = cx.observed.etcd.as_ref().ok().filter(|etcd| !missing_voters(etcd, &[]).is_empty());
+        let Some(etcd) = etcd else { return Ok(Vec::new()) };
+        let hosts = self.read(cx, cluster).await?.hosts;
+        let due = hosts.iter().filter(|host| !host.of(&[Program::Etcd]).is_empty());
+        let restarted: Vec<_> = due.map(|host| &host.node.name).collect();
+        let down = missing_voters(etcd, &restarted);
+        let stops_voter = restarted.iter().any(|host| etcd.on(host).is_some_and(Member::in_quorum));
+        Ok(Vec::from_iter((stops_voter && !down.is_empty()).then(|| {
+            Finding::block(
+                None,
+                tr!("etcd would lose quorum during its restart, because these members are down: {names}", names = join(down)),
+                trs!("The run would stop after it has written the files."),
+                trs!("Start them. If a master is permanently lost, power it off and remove it with `banister remove`. Then run again."),
+            )
+        })))
     }
 
     fn starts_question(&self, _: &Ctx) -> bool {
