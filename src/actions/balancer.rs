@@ -33,9 +33,16 @@ pub struct Endpoint {
     pub share_certificate: bool,
 }
 
+/// The masters that respond through an endpoint.
+#[derive(Debug, Clone, Default)]
+pub struct Behind {
+    pub masters: BTreeSet<IpAddr>,
+    /// Whether the endpoint resolves only to the masters' own addresses, so that nothing can fail over to another one.
+    pub is_direct: bool,
+}
+
 impl Endpoint {
-    /// Addresses of the masters that answer.
-    pub async fn behind(&self, remote: &Reader) -> Result<BTreeSet<IpAddr>, ActionError> {
+    pub async fn behind(&self, remote: &Reader) -> Result<Behind, ActionError> {
         let mut found = BTreeSet::new();
         let mut open = Vec::new();
         for at in &self.from {
@@ -51,12 +58,13 @@ impl Endpoint {
                 open.extend(streams.into_iter().flatten().map(|stream| (tls.clone(), stream, to)));
             }
         }
+        let is_direct = open.is_empty();
         let mut probes = Vec::new();
         for (tls, stream, to) in open {
             probes.push(self.identify(tls, stream, to));
         }
         found.extend(join_all(probes).await.into_iter().flatten());
-        Ok(found)
+        Ok(Behind { masters: found, is_direct })
     }
 
     async fn identify(&self, tls: TlsClient, stream: BoxStream, to: Target) -> Option<IpAddr> {
@@ -106,7 +114,7 @@ impl Condition for BalancerUpdated {
     }
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
-        let behind = self.endpoint.behind(&observer.remote).await?;
+        let behind = self.endpoint.behind(&observer.remote).await?.masters;
         Ok(if self.holds(&behind) { Vec::new() } else { vec![self.instruction()] })
     }
 }

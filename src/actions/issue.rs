@@ -8,7 +8,7 @@ use super::{Action, ActionContext, ActionError, ShortCommand, Shown, run::run_op
 use crate::{
     cluster::HostName,
     guard::Impact,
-    pki::{CertInfo, PrivateKey, Reissue, San, reissue_as},
+    pki::{CertInfo, PrivateKey, Reissue, San, day, reissue_as},
     remote::{
         Content, Op, Put, Reader, SecretBytes,
         op::{Effect, Owner},
@@ -25,6 +25,18 @@ pub struct Signer {
 }
 
 impl Ca {
+    /// Describes the lifetime of a certificate that it signs now. `None` is the lifetime of the certificate's template.
+    pub fn describe_lifetime(&self, days: Option<u32>) -> String {
+        let ca_to = day(self.expires);
+        match days {
+            Some(days) if jiff::Timestamp::now().as_second() + i64::from(days) * 86_400 > self.expires => {
+                tr!("expires early, on {ca_to}, because its CA expires then", ca_to)
+            }
+            Some(days) => tr!("lifetime {days} days", days),
+            None => tr!("same lifetime, but not beyond its CA's expiry on {ca_to}", ca_to),
+        }
+    }
+
     pub async fn read(&self, remote: &Reader) -> Result<Signer, ActionError> {
         let cert = remote.on(&self.host).need_bytes(&self.cert).await?;
         let key = remote.on(&self.host).need_secret(&self.key).await?;
@@ -96,9 +108,7 @@ impl Action for IssueCert {
                 template_host = self.template_host,
                 template = self.template.display(),
                 key,
-                lifetime = self
-                    .lifetime_days
-                    .map_or_else(|| trs!("same lifetime").to_owned(), |d| tr!("lifetime {days} days", days = d)),
+                lifetime = self.ca.describe_lifetime(self.lifetime_days),
                 ca_host = self.ca.host,
                 ca_key = self.ca.key.display(),
                 names,

@@ -90,9 +90,9 @@ impl Action for IssueKubeletCert {
             host: Some(self.host.clone()),
             title: tr!("issue a new certificate for {user}", user = self.user()),
             commands: tr!(
-                "# banister does this in memory:\n#   create a key (ECDSA P-256) and a client certificate for {subject}, for {days} days\n#   sign it with {ca_host}:{ca_key}\n#   write both to {path} (0600 root:root)",
+                "# banister does this in memory:\n#   create a key (ECDSA P-256) and a client certificate for {subject}; {lifetime}\n#   sign it with {ca_host}:{ca_key}\n#   write both to {path} (0600 root:root)",
                 subject = format!("O={GROUP}, CN={}", self.user()),
-                days = self.lifetime_days,
+                lifetime = self.ca.describe_lifetime(Some(self.lifetime_days)),
                 ca_host = self.ca.host,
                 ca_key = self.ca.key.display(),
                 path = self.paths().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ")

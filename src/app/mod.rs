@@ -6,6 +6,7 @@ mod commands;
 mod debug;
 mod edit;
 mod exit;
+mod host_names;
 mod inventory;
 mod mistakes;
 mod options;

@@ -6,7 +6,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::{Home, debug::Logged, paths};
 use crate::{
-    cluster::{Cluster, HostName, MaxUnavailable, Node, SshSettings},
+    cluster::{Cluster, Evictions, HostName, MaxUnavailable, Node, SshSettings},
     inspect::{Checked, Code, Finding, backup::Limits, check_with},
     practice::Practice,
     procedures::{self, Examination, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace},
@@ -44,6 +44,20 @@ impl Hosts {
         let (Self::Real(cluster) | Self::Practice(Practice { cluster, .. })) = &mut self;
         Arc::make_mut(cluster).max_unavailable = limit;
         self
+    }
+
+    /// The same hosts with the operator's choice of evictions.
+    pub fn evicting(mut self, evictions: Evictions) -> Self {
+        let (Self::Real(cluster) | Self::Practice(Practice { cluster, .. })) = &mut self;
+        Arc::make_mut(cluster).evictions = evictions;
+        self
+    }
+
+    /// Nobody can log in to the load balancer of a practice cluster, so it follows the run that starts.
+    pub fn begin_run(&self, prepared: &Prepared) {
+        if let Self::Practice(practice) = self {
+            practice.with(|world| crate::practice::take_out_of_balancer(world, &prepared.cx.cluster));
+        }
     }
 
     pub fn home(&self) -> Home {
@@ -198,7 +212,8 @@ impl Session {
             return checked;
         }
         let mut blockers = self.start(&Task::whole(Masters), checked.clone()).await.checked.observed.blocking();
-        blockers.retain(|finding| finding.code == Code::StepUnsafe && !checked.observed.findings.contains(finding));
+        let is_of_step = |code| code == Code::StepUnsafe || Code::OF_DRAIN.contains(&code);
+        blockers.retain(|finding| is_of_step(finding.code) && !checked.observed.findings.contains(finding));
         checked.block(blockers);
         checked
     }

@@ -94,3 +94,13 @@ impl<T: fmt::Debug> fmt::Debug for HostList<T> {
         self.0.entries.fmt(f)
     }
 }
+
+/// The error for a host name that is not among the `known` ones.
+pub fn unknown_host(host: &str, known: &[String]) -> String {
+    let meant = crate::lang::closest(host, known.iter().map(String::as_str));
+    let known = known.join(", ");
+    match meant {
+        Some(meant) => tr!("unknown host {host}; did you mean {meant}? The cluster has {known}", host, meant, known),
+        None => tr!("unknown host {host}; the cluster has {known}", host, known),
+    }
+}

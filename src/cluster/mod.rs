@@ -6,6 +6,7 @@ mod change;
 mod choices;
 mod dns_names;
 mod endpoint;
+mod evictions;
 pub mod file;
 mod host_list;
 pub mod inventory;
@@ -21,7 +22,9 @@ pub use change::Change;
 pub use choices::{BinarySource, FirewallChoice, PackageChoice};
 pub use dns_names::DnsNames;
 pub use endpoint::ApiEndpoint;
+pub use evictions::{Evictions, PodPattern};
 pub use host_list::HostList;
+pub use host_list::unknown_host;
 pub use layout::{
     CalicoLayout, EtcdFiles, EtcdKeys, EtcdLayout, EtcdPair, EtcdRuns, Installed, KeyPair, Keys, KubeKeys, KubeLayout,
     KubeUnits, Layout, Layouts, Ports, is_named_after, is_shared_dir, renamed,

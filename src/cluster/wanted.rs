@@ -54,6 +54,8 @@ pub struct Cluster {
     pub worker_batch: Option<usize>,
     /// From the command line. It comes before `worker_batch`, and also holds for pods.
     pub max_unavailable: Option<MaxUnavailable>,
+    /// From the command line, or from the use of the terminal UI.
+    pub evictions: super::Evictions,
     /// Whether the hostname of a new master is set to its name. Default true.
     pub set_hostname: bool,
     /// Lifetime of re-issued certificates. `None` keeps the lifetime of the current certificate.

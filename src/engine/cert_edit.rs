@@ -6,9 +6,14 @@ use super::plan::{CertChange, Plan};
 use crate::{
     actions::issue::{Ca, ForKey, IssueCert},
     cluster::HostName,
-    pki::{CertInfo, San, SanDiff},
+    pki::{BACKDATED, CertInfo, San, SanDiff, day},
     remote::{Do, FileState},
 };
+
+const DAY: i64 = 86_400;
+
+/// Longest lifetime without a note: a limit of the CA/Browser Forum. Apple clients reject longer ones.
+const LONG_LIFETIME_DAYS: i64 = 825;
 
 /// What the preview of a new certificate compares it with.
 #[derive(Clone, Copy)]
@@ -91,6 +96,25 @@ impl<'a> CertEdit<'a> {
     }
 }
 
+/// The expiry that the new certificate will really have.
+fn describe_expiry(issue: &IssueCert, previous: Previous<'_>) -> String {
+    let lifetime = match (issue.lifetime_days, previous) {
+        (Some(days), _) => i64::from(days) * DAY,
+        (None, Previous::Cert(cert)) => cert.not_after - cert.not_before,
+        (None, Previous::Sans(_)) => return issue.ca.describe_lifetime(None),
+    };
+    let begins = jiff::Timestamp::now().as_second() - BACKDATED;
+    if begins + lifetime > issue.ca.expires {
+        return tr!("expires early, on {ca_to}, because its CA expires then", ca_to = day(issue.ca.expires));
+    }
+    let long = if lifetime > LONG_LIFETIME_DAYS * DAY {
+        trs!("; over 825 days: to shorten it, set `certificates: { lifetime_days: … }`")
+    } else {
+        ""
+    };
+    tr!("lifetime {days} days{long}", days = lifetime / DAY, long)
+}
+
 impl Plan {
     /// Adds the new certificate, its preview, and the undo that restores the old files.
     pub fn issue(&mut self, edit: CertEdit<'_>) {
@@ -104,7 +128,8 @@ impl Plan {
         self.issue_without_undo(edit);
     }
 
-    pub fn issue_without_undo(&mut self, CertEdit { issue, previous, notes }: CertEdit<'_>) {
+    pub fn issue_without_undo(&mut self, CertEdit { issue, previous, mut notes }: CertEdit<'_>) {
+        notes.push(describe_expiry(&issue, previous));
         self.view.certs.push(previous.change_to(&issue.sans, &issue.host, &issue.path, notes));
         self.add(issue);
     }

@@ -46,7 +46,7 @@ pub enum StepState {
     Done(Duration),
     Failed(String),
     Undone,
-    /// Failed, and the operator skipped it.
+    /// Left to the operator, or skipped by the operator after a failure.
     Skipped,
 }
 
@@ -104,6 +104,8 @@ pub enum Event {
     /// A step failed or was blocked.
     Failed(Failure),
     Note(String),
+    /// What the operator must do after the run.
+    Task(String),
     /// What to change in the installer's inventory. Comes right before the end.
     Inventory(Box<Advice>),
     /// Blockers of a safety check.

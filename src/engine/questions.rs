@@ -141,8 +141,8 @@ async fn preview_ahead(step: &PhasedStep, reads: &SharedReads) -> Ahead {
     let step = &reads.attach(step);
     let ahead = async {
         match step.probe().await.ok()? {
-            Probe::Done(seen) => Some(Ahead::Done(seen)),
-            Probe::Todo(_) => preview(step).await,
+            Probe::Done(seen) if !step.is_left_to_operator() => Some(Ahead::Done(seen)),
+            Probe::Done(_) | Probe::Todo(_) => preview(step).await,
             Probe::Blocked(_) => None,
         }
     };

@@ -31,6 +31,9 @@ pub struct Run {
     pub steps: Vec<StepDone>,
     /// Steps that were done before this run, including checks that passed at once.
     pub found: Vec<Found>,
+    /// What the operator must do after the run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub next: Vec<String>,
     /// What to change in the installer's inventory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inventory: Option<Box<Advice>>,
@@ -112,6 +115,7 @@ impl Report {
                 run.etcd.clone_from(etcd);
                 run.findings.clone_from(findings);
             }
+            Record::Task { text } => run.next.push(text.clone()),
             Record::Found { step, seen } => run.found.push(Found { step: step.clone(), seen: seen.clone() }),
             Record::Intent { step, confirmed_by, actions, changes, .. } => run.steps.push(StepDone {
                 step: step.clone(),
@@ -222,6 +226,12 @@ impl Run {
             for note in &advice.notes {
                 let _ = writeln!(out, "- {}", text(note));
             }
+        }
+        if !self.next.is_empty() {
+            *out += trs!("\n### Next\n\n");
+        }
+        for task in &self.next {
+            let _ = writeln!(out, "- {}", text(task));
         }
         for step in &self.steps {
             step.markdown(out);

@@ -94,6 +94,8 @@ pub enum Record {
     },
     /// Written after the last action of a step, also after a failure: checksums of the things that it has changed.
     After { step: String, changed: Vec<Sighting> },
+    /// What the operator must do after the run.
+    Task { text: String },
     /// Written before an action runs.
     #[serde(rename = "act-intent")]
     ActionIntent {

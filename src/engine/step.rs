@@ -159,6 +159,16 @@ pub trait Step: Send + Sync {
         false
     }
 
+    /// Whether the last probe has found nothing to wait for, although the step's goal is not reached.
+    fn is_left_to_operator(&self) -> bool {
+        false
+    }
+
+    /// What the operator must do after the run, as of the last probe or verification.
+    fn tasks(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// The same step, which reads the hosts through `reads`. `None` if it cannot share answers.
     fn sharing(&self, _reads: &SharedReads) -> Option<SharedStep> {
         None

@@ -19,6 +19,8 @@ pub struct Ca {
     pub host: HostName,
     pub cert: PathBuf,
     pub key: PathBuf,
+    /// In seconds since the epoch. No certificate that it signs lasts longer.
+    pub expires: i64,
 }
 
 /// One copy of a CA's certificate.
@@ -63,7 +65,12 @@ impl Authorities {
                 for cert in file.cas() {
                     let matching = seen.ca_key_fingerprints.iter().find(|(_, key)| **key == cert.key_fingerprint);
                     let key = if file.rest.is_empty() { named.as_ref() } else { matching.map(|(key, _)| key) };
-                    let signer = key.map(|key| Ca { host: node.name.clone(), cert: path.clone(), key: key.clone() });
+                    let signer = key.map(|key| Ca {
+                        host: node.name.clone(),
+                        cert: path.clone(),
+                        key: key.clone(),
+                        expires: cert.not_after,
+                    });
                     found.push(Authority { cert: cert.clone(), host: node.name.clone(), signer, trust });
                 }
             }
@@ -82,7 +89,12 @@ impl Authorities {
             let trust = if *path == of_kubernetes { Trust::Kubernetes } else { Trust::Other };
             for cert in [first].into_iter().chain(rest).filter(|cert| cert.is_ca) {
                 let key = keys.iter().find(|(_, key)| key.matches(&cert));
-                let signer = key.map(|(key, _)| Ca { host: host.clone(), cert: path.into(), key: key.into() });
+                let signer = key.map(|(key, _)| Ca {
+                    host: host.clone(),
+                    cert: path.into(),
+                    key: key.into(),
+                    expires: cert.not_after,
+                });
                 found.push(Authority { cert, host: host.clone(), signer, trust });
             }
         }

@@ -2,40 +2,25 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use super::{Code, Finding, Leaving, NodeOf, Observed, Ready};
+use super::{Code, Finding, Observed};
 use crate::{
     cluster::{Cluster, EtcdRuns, HostName, Node},
-    remote::{
-        FileKind, Reader, RemoteError,
-        kube::{Evictable, KubeLook},
-    },
+    remote::{FileKind, Reader, RemoteError},
 };
 
 /// Keys in the certificate directory that cannot be made again.
 const KEYS: [&str; 4] = ["ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"];
 
 /// The steps check all of it again, and report what cannot be read now.
-pub(super) async fn check(
-    cluster: &Cluster,
-    remote: &Reader,
-    observed: &Observed,
-    api: Option<&KubeLook>,
-) -> Vec<Finding> {
+pub(super) async fn check(cluster: &Cluster, remote: &Reader, observed: &Observed) -> Vec<Finding> {
     let members: Vec<_> = cluster.removed_hosts().filter(|old| observed.is_part(cluster, old)).collect();
     let mut findings = Vec::new();
     if cluster.restart_etcd && cluster.etcd_runs() == EtcdRuns::StaticPod && !members.is_empty() {
         findings.extend(check_restart(cluster, None));
     }
     for host in members {
-        let Some(seen) = observed.host(&host.name) else { continue };
-        findings.extend(check_keys(cluster, remote, observed, host).await.unwrap_or_default());
-        let leaving =
-            Leaving { cluster, host, seen: Some(seen), member: observed.member(cluster, host), is_succeeded: false };
-        if let (Some(api), Ok(nodes)) = (api, &observed.nodes)
-            && let NodeOf::Found(node) = leaving.node(&nodes.nodes)
-            && node.ready == Ready::Yes
-        {
-            findings.extend(check_pods(&host.name, &Evictable::on(api, &node.name).await.unwrap_or_default()));
+        if observed.host(&host.name).is_some() {
+            findings.extend(check_keys(cluster, remote, observed, host).await.unwrap_or_default());
         }
     }
     findings
@@ -84,18 +69,6 @@ pub async fn check_keys(
         Finding { code: Code::MasterOnlyKey, ..finding }
     };
     Ok(only_here.iter().map(|key| finding(&key.path)).collect())
-}
-
-/// Blocks if a drain would end a pod for good.
-pub fn check_pods(host: &HostName, pods: &[Evictable]) -> Option<Finding> {
-    let lost: Vec<_> = pods.iter().filter(|pod| !pod.has_owner).map(ToString::to_string).collect();
-    let finding = Finding::block(
-        Some(host),
-        tr!("pods without a controller: {pods}", pods = lost.join(", ")),
-        trs!("they would not be recreated on another node"),
-        trs!("create them elsewhere, delete them with `kubectl delete pod`, then run again"),
-    );
-    (!lost.is_empty()).then_some(Finding { code: Code::NodeBarePods, ..finding })
 }
 
 /// Blocks if the masters that stay are too few for `restart_etcd`.

@@ -10,6 +10,7 @@ mod clocks;
 mod consistency;
 pub(crate) mod database;
 pub mod discover;
+pub mod drain;
 pub mod endpoint;
 mod entries;
 mod finding;

@@ -111,7 +111,7 @@ pub async fn preflight(
     let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);
 
     observed.findings.splice(at..at, pending);
-    let blockers = Box::pin(leaving::check(cluster, remote, &observed, last.as_ref())).await;
+    let blockers = Box::pin(leaving::check(cluster, remote, &observed)).await;
     let at = observed.findings.partition_point(|finding| finding.severity == Severity::Block);
     observed.findings.splice(at..at, blockers);
     observed

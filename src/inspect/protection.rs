@@ -2,7 +2,7 @@
 
 use super::Observed;
 use crate::{
-    cluster::{Cluster, FirewallChoice},
+    cluster::{Change, Cluster, FirewallChoice, Node},
     remote::{Facts, script::firewall::Protections},
 };
 
@@ -28,10 +28,15 @@ pub struct Protection {
     pub disables_firewalld: bool,
 }
 
+/// The hosts that a new one must be like: the masters, or the etcd hosts.
+pub fn peers<'a>(cluster: &'a Cluster, new: &Node) -> &'a Change<Node> {
+    if cluster.is_etcd_host(new) { &cluster.etcd_hosts } else { &cluster.masters }
+}
+
 impl Protection {
-    /// `own` are the facts of the new master.
-    pub fn of(cluster: &Cluster, observed: &Observed, own: &Facts) -> Self {
-        let masters = cluster.masters.keep.iter().filter_map(|node| observed.host(&node.name));
+    /// `own` are the facts of the `new` host.
+    pub fn of(cluster: &Cluster, observed: &Observed, new: &Node, own: &Facts) -> Self {
+        let masters = peers(cluster, new).keep.iter().filter_map(|node| observed.host(&node.name));
         Self::among(cluster.firewall, own, masters.map(|seen| &seen.facts))
     }
 

@@ -115,7 +115,7 @@ fn save_snapshots(world: &mut World, scenario: &Scenario) {
 }
 
 /// As if the operator had already taken the masters that leave, and still run, out of the API's DNS name.
-fn take_out_of_balancer(world: &mut World, target: &Cluster) {
+pub fn take_out_of_balancer(world: &mut World, target: &Cluster) {
     let is_up = |node: &&Node| world.hosts.get(&node.name).is_some_and(|host| host.power == Power::Up);
     let leaving: Vec<_> = target.masters.remove.iter().filter(is_up).map(|node| node.address).collect();
     let path = Path::new("/etc/hosts");

@@ -82,6 +82,8 @@ pub struct Host {
     pub firewalld: Option<Firewall>,
     /// Whether ufw is active, and its allowed ports; `None` if it is not installed.
     pub ufw: Option<(bool, BTreeSet<u16>)>,
+    /// Further firewall settings, each as the name of its tool and a line that this prints. They filter no simulated connection.
+    pub filter_lines: Vec<String>,
     /// Whether SELinux is enforcing; `None` if the host has no SELinux.
     pub selinux: Option<bool>,
     /// Error of the host's clock in milliseconds.
@@ -124,6 +126,7 @@ impl Host {
             journals: BTreeMap::new(),
             firewalld: None,
             ufw: None,
+            filter_lines: Vec::new(),
             selinux: None,
             clock_ms: 0,
             power: Power::Up,

@@ -29,7 +29,7 @@ pub mod tls;
 pub mod units;
 pub mod world;
 
-pub use build::{Options, build, cluster_of};
+pub use build::{Options, build, cluster_of, take_out_of_balancer};
 pub use faults::Fault;
 pub use remote::Practice;
 pub use scenario::{Scenario, ScenarioError};

@@ -18,7 +18,7 @@ pub struct Examination {
     /// The name of the backup directory, if the hosts determine it.
     pub(super) backup_name: Option<BackupName>,
     /// The unreachable hosts that the operator must have powered off.
-    pub(super) must_be_off: Vec<HostName>,
+    pub must_be_off: Vec<HostName>,
     /// The procedure that follows a successful run, after a new preflight check.
     pub(super) then: Option<Goal>,
     /// Whether the delegate prepares a restore. Like the restore, it then cannot require a majority for the cluster lock.

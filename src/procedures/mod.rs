@@ -11,6 +11,7 @@ mod edits;
 mod examination;
 mod extend;
 mod external_etcd;
+mod full_etcd;
 mod goal;
 pub mod history;
 mod inventory;

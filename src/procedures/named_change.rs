@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use super::offer::names;
 use crate::{
-    cluster::{ApiEndpoint, Cluster, HostName, Node, file::Edit},
+    cluster::{ApiEndpoint, Cluster, HostName, Node, file::Edit, unknown_host},
     inspect::{Checked, Finding},
 };
 
@@ -29,13 +29,8 @@ impl NamedChange {
                 Some(node) => remove.push(node.name.clone()),
                 None if is_marked => {}
                 None => {
-                    let known = names(masters.target());
-                    return Err(tr!(
-                        "{host} is not among the masters of {cluster}: {known}",
-                        host,
-                        cluster = file.name,
-                        known
-                    ));
+                    let known: Vec<_> = masters.target().map(|node| node.name.to_string()).collect();
+                    return Err(unknown_host(host, &known));
                 }
             }
         }

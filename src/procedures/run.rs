@@ -165,6 +165,10 @@ impl Prepared {
     /// Everything that blocks the run before its first change.
     pub async fn blockers(&self) -> Vec<Finding> {
         let mut blockers = crate::engine::blockers_at_start(&self.steps).await;
+        // A restore replaces the full database, and an undo must be able to remove a learner before a defragmentation.
+        if self.mandate.etcd.is_none() && !self.goal.is_undo() {
+            blockers.extend(super::full_etcd::blocker(&self.cx.observed, &self.steps).await);
+        }
         if self.steps.is_empty() {
             blockers.extend(self.goal.refusal(&self.cx));
         } else if self.goal.is_undo() {

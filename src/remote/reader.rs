@@ -343,6 +343,10 @@ impl HostReader<'_> {
         Ok(super::script::redirect::parse(&self.ok(&Look::Redirects).await?.text(), port))
     }
 
+    pub async fn packet_filter(self) -> Result<super::script::filter::Filter> {
+        Ok(super::script::filter::Filter::parse(&self.ok(&Look::PacketFilter).await?.text()))
+    }
+
     pub async fn firewall_rules(self) -> Result<Rules> {
         Ok(Rules::parse(&self.ok(&Look::FirewallRules).await?.text()))
     }

@@ -6,7 +6,7 @@ use std::sync::{
 };
 
 use async_trait::async_trait;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, watch};
 
 use super::{prelude::*, safety::check_quorum};
 use crate::engine::{SharedReads, Step, step::SharedStep};
@@ -93,6 +93,16 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
         false
     }
 
+    /// See [`Step::is_left_to_operator`].
+    fn is_left_to_operator(&self, _: &Ctx, _: &T, _: &Self::State) -> bool {
+        false
+    }
+
+    /// See [`Step::tasks`].
+    fn tasks(&self, _: &Self::State) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Risk in this run, if it can be lower than that of the kind.
     fn risk(&self, _: &Ctx) -> Risk {
         Self::ABOUT.risk
@@ -137,12 +147,21 @@ struct Bound<T: Target, S: StepOn<T>> {
     probed: Arc<Mutex<Option<S::State>>>,
     /// [`StepOn::follows`] at the last probe.
     follows: Arc<AtomicBool>,
+    left: Arc<watch::Sender<Left>>,
+}
+
+/// What a step leaves to the operator.
+#[derive(Default)]
+struct Left {
+    is_whole_step: bool,
+    tasks: Vec<String>,
 }
 
 impl<T: Target, S: StepOn<T>> Bound<T, S> {
     fn shared(about: &'static About, cx: &Arc<Ctx>, target: Arc<T>, step: S) -> SharedStep {
         let step = Arc::new(step);
-        Arc::new(Self { about, cx: cx.clone(), target, step, probed: Arc::default(), follows: Arc::default() })
+        let left = Arc::new(watch::Sender::new(Left::default()));
+        Arc::new(Self { about, cx: cx.clone(), target, step, probed: Arc::default(), follows: Arc::default(), left })
     }
 
     async fn fill(&self, mut plan: Plan) -> Result<Plan> {
@@ -154,6 +173,11 @@ impl<T: Target, S: StepOn<T>> Bound<T, S> {
         self.step.preview(&self.cx, &self.target, state, &mut plan).await?;
         plan.warn_about_kubelets(&self.cx.cluster, &self.cx.observed);
         Ok(plan)
+    }
+
+    fn remember_left(&self, state: &S::State) {
+        let is_whole_step = self.step.is_left_to_operator(&self.cx, &self.target, state);
+        self.left.send_replace(Left { is_whole_step, tasks: self.step.tasks(state) });
     }
 
     fn read(&self) -> impl Answer<S::State> {
@@ -199,6 +223,14 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
         self.follows.load(Ordering::Relaxed)
     }
 
+    fn is_left_to_operator(&self) -> bool {
+        self.left.borrow().is_whole_step
+    }
+
+    fn tasks(&self) -> Vec<String> {
+        self.left.borrow().tasks.clone()
+    }
+
     fn sharing(&self, reads: &SharedReads) -> Option<SharedStep> {
         Some(Arc::new(Self {
             about: self.about,
@@ -207,6 +239,7 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
             step: self.step.clone(),
             probed: self.probed.clone(),
             follows: self.follows.clone(),
+            left: self.left.clone(),
         }))
     }
 
@@ -218,6 +251,7 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
         let state = self.read().await?;
         let probe = self.step.probe(&self.cx, &self.target, &state);
         self.follows.store(self.step.follows(&self.cx, &state), Ordering::Relaxed);
+        self.remember_left(&state);
         *self.probed.lock().await = matches!(probe, Probe::Todo(_)).then_some(state);
         Ok(probe)
     }
@@ -234,6 +268,7 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
 
     async fn verify(&self) -> Result<Vec<String>> {
         let state = self.read().await?;
+        self.remember_left(&state);
         let found = need_done(self.step.probe(&self.cx, &self.target, &state))?;
         self.step.verify(&self.cx, &self.target, state, found).await
     }

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use super::clients::worker_proxy::{proxied, read_all};
+use super::clients::{
+    tolerance::Tolerance,
+    worker_proxy::{proxied, read_all},
+};
 use crate::{
     actions::{
         apiserver::{own, ready},
         conditions::{MastersUnlisted, SETTLES},
         handshake::check_served,
     },
-    cluster::tolerated,
     pki::San,
     remote::tls::TlsClient,
     steps::{control_plane::apiserver::cert_path, prelude::*, safety::unhealthy},
@@ -26,6 +28,7 @@ pub struct Verify;
 pub struct Answers {
     results: Vec<String>,
     wrong: Vec<String>,
+    tasks: Vec<String>,
 }
 
 async fn ask_etcd(cx: &Ctx, answers: &mut Answers) -> Result<()> {
@@ -130,16 +133,18 @@ impl StepOn<Cluster> for Verify {
         if let Some(unlisted) = unlisted(cx) {
             answers.wrong.extend(cx.missing(&unlisted).await?);
         }
-        let masters = cx.cluster.masters.target().count();
-        answers.results.push(tr!(
-            "can lose {margin} of {masters} masters and still serve reads and writes (calculated, not tested)",
-            margin = if cx.cluster.has_external_etcd() { masters - 1 } else { tolerated(masters) },
-            masters
-        ));
+        let Tolerance { result, task } = Tolerance::read(cx).await;
+        // A short screen shows only the first results.
+        answers.results.insert(1, result);
+        answers.tasks.extend(task);
         if answers.wrong.is_empty() {
-            answers.results.splice(1..1, super::clients::leftovers::find(cx).await);
+            answers.tasks.extend(super::clients::leftovers::find(cx).await);
         }
         Ok(answers)
+    }
+
+    fn tasks(&self, answers: &Answers) -> Vec<String> {
+        answers.tasks.clone()
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, answers: &Answers) -> Probe {

@@ -24,6 +24,32 @@ fn a_dead_master_is_removed_from_a_script() {
 }
 
 #[test]
+fn a_running_master_is_removed_from_a_practice_cluster() {
+    let out = exits(&Home::new(), "remove practice:no-backup master03 --no-tui --auto-approve all", 0).out;
+    assert_has(&out, &["master.retire@master03: done", "can lose 0 of 2 masters"]);
+}
+
+#[test]
+fn a_misspelled_host_is_a_usage_error_with_a_suggestion() {
+    for line in [
+        "apply practice:dead-master --no-tui --powered-off mastr03",
+        "remove practice:dead-master master03 --dry-run --powered-off master03,mastr03",
+        "remove practice:dead-master mastr03 --dry-run",
+        "repair practice:lost-quorum --no-tui --powered-off mastr03",
+    ] {
+        assert_has(&exits(&Home::new(), line, 2).err, &["unknown host mastr03; did you mean master03?"]);
+    }
+    let err = exits(&offline(), "restore f.yaml --no-tui --snapshot m22:/root/etcd.db", 2).err;
+    assert_has(&err, &["--snapshot: unknown host m22; did you mean m2?"]);
+}
+
+#[test]
+fn a_full_etcd_blocks_a_change_that_needs_the_api_before_it_starts() {
+    let out = exits(&Home::new(), "san add practice:full-etcd new.example.com --no-tui --auto-approve all", 4).out;
+    assert_has(&out, &["NOSPACE", "banister defrag", "nothing was changed"]);
+}
+
+#[test]
 fn only_the_named_master_is_added() {
     let line = "add practice:etcd-3.4 master05=10.10.33.41 --dry-run --stop-after etcd";
     let out = exits(&Home::new(), line, 0).out;

@@ -230,7 +230,8 @@ fn one_run_replaces_a_dead_master_at_its_address_and_a_living_one() {
     lab.on("node02", &format!("echo {} kubernetes >>/etc/hosts", lab.workers[0].address));
     lab.on("node02", "sed -i s/127.0.0.1/kubernetes/ /etc/kubernetes/kubeconfig");
     let edit = format!("cd /opt/nginx; text=$(grep -vF {} nginx.conf); echo \"$text\" >nginx.conf", living.address);
-    let ran = operator.desk.until(&REPLACE, "prod".as_ref(), |line| {
+    let replace = [&REPLACE[..], &["--evict", "default/moved-*"]].concat();
+    let ran = operator.desk.until(&replace, "prod".as_ref(), |line| {
         if line.contains("wait for you") {
             lab.on("node01", &format!("{edit}; docker kill -s HUP nginx-proxy"));
         }

@@ -93,6 +93,7 @@ impl TestCluster {
                 packages: PackageChoice::default(),
                 worker_batch: None,
                 max_unavailable: None,
+                evictions: banister::cluster::Evictions::default(),
                 set_hostname: true,
                 lifetime_days: None,
                 lang: None,

@@ -156,6 +156,7 @@ pub fn cluster() -> Cluster {
         packages: PackageChoice::default(),
         worker_batch: None,
         max_unavailable: None,
+        evictions: banister::cluster::Evictions::default(),
         set_hostname: true,
         lifetime_days: None,
         lang: None,

@@ -157,7 +157,6 @@
 "{host} is being removed, so an interrupted run could not resume through it. Specify the address of a master that stays in the cluster": "{host} 将被移除，任务中断后无法通过它继续。改用一台保留的 master 的地址"
 "updated the masters in {path}": "已更新 {path} 中的 master"
 "restored {path}, because no step ran": "未执行任何步骤，已恢复 {path}"
-"{host} is not among the masters of {cluster}: {known}": "{host} 不在 {cluster} 的 master 之中：{known}"
 "the cluster file also adds or removes {hosts}": "集群文件还会添加或移除 {hosts}"
 "This command may only add or remove the hosts that you name.": "此命令只能添加或移除你指定的主机。"
 "Finish that change with `banister apply {file}`, or take it out of the file.": "用 `banister apply {file}` 完成该变更，或将其从文件中删除。"

@@ -64,6 +64,7 @@
 "Roll back the latest change in reverse order; removing a master is permanent": "按相反顺序回滚最近一次变更；移除 master 无法回滚"
 "Exit with code 4 if a finding is at least this severe": "有检查结果达到此严重程度时，退出码为 4"
 "Confirm that a master being removed is powered off (with --no-tui)": "确认要移除的 master 已关机（与 --no-tui 合用）"
+"Evict this pod even if that loses data or interrupts its application (with --no-tui)": "即使会丢失数据或中断应用，也驱逐该 Pod（与 --no-tui 合用）"
 "Print the tables and the full details of every finding": "输出全部检查结果的详情和表格"
 "Print no text unless there is a warning or a blocker": "没有警告或阻断项时不输出文本"
 "Write the metrics of -o prometheus to this file, replacing its contents": "将 -o prometheus 的指标写入此文件，覆盖原有内容"

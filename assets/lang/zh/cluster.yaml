@@ -1,5 +1,8 @@
 # Chinese for the texts in src/cluster: the English text of the code, then the Chinese.
 "{more} more problems are not shown": "还有 {more} 个问题没有显示"
+"expected a namespace and a pod, such as shop/db-0 or shop/web-*": "应为名字空间和 Pod，例如 shop/db-0 或 shop/web-*"
+"unknown host {host}; did you mean {meant}? The cluster has {known}": "未知主机 {host}；是否想输入 {meant}？集群中有 {known}"
+"unknown host {host}; the cluster has {known}": "未知主机 {host}；集群中有 {known}"
 "fix these first": "先修复以上问题"
 "the file cannot be parsed": "无法解析这个文件"
 "compare it with the sample in docs/masters.md": "与 docs/masters.md 中的示例对照"

@@ -320,6 +320,7 @@
 "Press Esc for the state of the cluster and all actions.": "按 Esc 查看集群状态和所有操作。"
 "Next": "下一步"
 "before {before}, now {now}": "之前 {before}，现在 {now}"
+"{margins} (etcd members)": "{margins}（etcd 成员）"
 "actions: {actions}, edited files: {files}, certificates: {certs}": "操作：{actions}，编辑的文件：{files}，证书：{certs}"
 "changed": "变更"
 "! This step has changed since you approved it. Review it again.": "! 此步骤在你批准后发生了变化，需要重新审阅。"

@@ -1,18 +1,19 @@
-//! Evicts the pods of a node, as `kubectl drain` does. The API enforces their disruption budgets.
+//! Evicts the pods of a node. The API enforces their disruption budgets. Unlike `kubectl drain`, it deletes no data that the
+//! plan has not named, and keeps one replica of each application ready.
 
 use std::time::Duration;
-
-use serde_json::json;
 
 use super::{kubectl::shown, node::cordon};
 use crate::{
     actions::{
-        Action, ActionContext, ActionError, Shown,
+        Action, ActionContext, ActionError, Shown, fail,
         wait::{Check, Timer, poll},
     },
+    cluster::HostName,
     guard::Impact,
+    inspect::drain::{Loss, NodePods, unchosen},
     remote::{
-        kube::{ApiAt, Evictable, KubeApi, KubeError, bytes, encoded},
+        kube::{ApiAt, AppPod, KubeApi, PodName, PodState},
         script::shell::q,
     },
 };
@@ -22,7 +23,12 @@ const DEADLINE: Duration = Duration::from_mins(5);
 #[derive(Debug, Clone)]
 pub struct DrainNode {
     pub at: ApiAt,
+    pub host: HostName,
     pub node: String,
+    /// The pods that may be evicted even if that loses data or interrupts their application.
+    pub accepted: Vec<PodName>,
+    /// The pods whose replacements must be ready at the end, because another node is drained next.
+    pub awaited: Vec<AppPod>,
 }
 
 impl Action for DrainNode {
@@ -32,32 +38,69 @@ impl Action for DrainNode {
 
     fn shown(&self) -> Shown {
         let title = tr!("cordon node {node} and evict its pods", node = self.node);
-        shown(&self.at, title, [format!("drain {} --ignore-daemonsets --delete-emptydir-data", q(&self.node))])
+        let flags = if self.accepted.is_empty() { "" } else { " --delete-emptydir-data --force" };
+        shown(&self.at, title, [format!("drain {} --ignore-daemonsets{flags}", q(&self.node))])
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = cx.api(&self.at).await?;
         cordon(&api, &self.node).await?;
-        poll(cx, Timer::start(DEADLINE, Duration::from_secs(2)), || self.evict(&api)).await
+        let timer = Timer::start(DEADLINE, Duration::from_secs(2));
+        poll(cx, timer, || async {
+            match self.evict(&api).await? {
+                Check::NotYet(state) if timer.elapsed() >= DEADLINE => fail(tr!(
+                    "{state} (waited {seconds} s); find the cause with `kubectl get pods,pdb -A -o wide`",
+                    state,
+                    seconds = DEADLINE.as_secs()
+                )),
+                check => Ok(check),
+            }
+        })
+        .await
     }
 }
 
 impl DrainNode {
-    /// Asks the API to evict each pod that is still there.
+    /// Asks the API to evict each pod that is still there and can go now.
     async fn evict(&self, api: &KubeApi) -> Result<Check, ActionError> {
-        let pods = Evictable::on(api, &self.node).await?;
-        let Some(first) = pods.first() else { return Ok(Check::Done(())) };
-        let mut state = tr!("pod {name} is still running", name = first.name);
-        for Evictable { namespace, name, .. } in pods.iter().filter(|pod| pod.has_owner) {
-            let path = format!("/api/v1/namespaces/{}/pods/{}/eviction", encoded(namespace), encoded(name));
-            // Without `apiVersion`, the server takes its own: policy/v1 exists only since Kubernetes 1.22.
-            let eviction = json!({ "metadata": { "name": name } });
-            match api.post(&path, &bytes(&eviction)).await {
-                Ok(_) | Err(KubeError::Refused { status: 404, .. }) => {}
-                Err(KubeError::Refused { status: 429, message, .. }) => state = format!("{name}: {message}"),
-                Err(error) => return Err(error.into()),
+        let pods = NodePods::read(api, &self.node).await?;
+        let Some(first) = pods.leaving.first() else { return self.check_replacements(api).await };
+        self.check_newcomers(&pods)?;
+        let mut state = tr!("pod {name} is still running", name = first.id);
+        let mut evicted = Vec::new();
+        for pod in pods.leaving.iter().filter(|pod| pod.state != PodState::Terminating) {
+            let is_last = pod.is_ready() && pods.ready_replicas(pod).all(|other| evicted.contains(&&other.id));
+            if is_last && !self.accepted.contains(&pod.id) {
+                state = tr!("pod {pod} stays until another replica is ready", pod = pod.id);
+            } else if let Some(why) = pod.evict(api).await? {
+                let name = pods.budgets_of(pod).next().map(|budget| format!("{}/{}", budget.namespace, budget.name));
+                state = name.map_or_else(
+                    || format!("{}: {why}", pod.id),
+                    |name| tr!("disruption budget {name} prevents the eviction of pod {pod}", name, pod = pod.id),
+                );
+            } else {
+                evicted.push(&pod.id);
             }
         }
         Ok(Check::NotYet(state))
+    }
+
+    /// Fails if a pod with something to lose has come to the node since the plan was approved.
+    fn check_newcomers(&self, pods: &NodePods) -> Result<(), ActionError> {
+        let others = pods.leaving.iter().filter(|pod| !self.accepted.contains(&pod.id));
+        let losses: Vec<_> =
+            others.filter_map(|pod| Some(Loss { pod: pod.id.clone(), harm: pods.lasting_harm(pod)? })).collect();
+        let findings = unchosen(&self.host, &Vec::from_iter(&losses));
+        if findings.is_empty() { Ok(()) } else { Err(ActionError::Blocked(findings)) }
+    }
+
+    async fn check_replacements(&self, api: &KubeApi) -> Result<Check, ActionError> {
+        for pod in &self.awaited {
+            let all = AppPod::of_namespace(api, &pod.id.namespace).await?;
+            if all.iter().filter(|other| other.is_replica_of(pod) && other.is_ready()).count() < 2 {
+                return Ok(Check::NotYet(tr!("the replacement of pod {pod} is not ready", pod = pod.id)));
+            }
+        }
+        Ok(Check::Done(()))
     }
 }

@@ -366,8 +366,11 @@ pub struct ApplyArgs {
     #[command(flatten)]
     pub run: RunArgs,
     /// Confirm that a master being removed is powered off (with --no-tui)
-    #[arg(long, value_name = "HOST", requires = NO_SCREEN)]
+    #[arg(long, value_name = "HOST", value_delimiter = ',', requires = NO_SCREEN)]
     pub powered_off: Vec<String>,
+    /// Evict this pod even if that loses data or interrupts its application (with --no-tui)
+    #[arg(long, value_name = "NAMESPACE/POD", value_delimiter = ',', requires = NO_SCREEN)]
+    pub evict: Vec<crate::cluster::PodPattern>,
     /// Take over an expired cluster lock without asking (with --no-tui)
     #[arg(long, requires = NO_SCREEN)]
     pub take_over_lock: bool,

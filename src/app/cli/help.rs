@@ -49,7 +49,9 @@ fn heading(arg: &Arg) -> Option<&'static str> {
     Some(match arg.get_long()? {
         _ if arg.is_global_set() => trs!("Global options"),
         "step" | "pace" | "record" | "two-person-approval" | "quiz" => trs!("Terminal UI"),
-        "no-tui" | "auto-approve" | "on-failure" | "take-over-lock" | "powered-off" => trs!("Non-interactive runs"),
+        "no-tui" | "auto-approve" | "on-failure" | "take-over-lock" | "powered-off" | "evict" => {
+            trs!("Non-interactive runs")
+        }
         "output" | "quiet" | "verbose" | "wide" | "textfile" => trs!("Output options"),
         "inventory" | "masters-group" | "etcd-group" | "workers-group" => trs!("Inventory"),
         "cert-days" | "ca-days" | "db-percent" | "clock-seconds" | "learner-minutes" | "hash-mib" | "backup-warn"

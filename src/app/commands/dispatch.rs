@@ -15,13 +15,13 @@ use crate::{
             TargetArgs, UndoArgs,
         },
         exit::{BAD_INPUT, Code, bad_input},
-        inventory, mistakes,
+        host_names, inventory, mistakes,
         options::{Extras, Flags, Printing, Stdout},
         session::Hosts,
         target,
         tui::{self, Visit, welcome},
     },
-    cluster::{Cluster, file},
+    cluster::{Cluster, Evictions, file},
     lang,
     practice::{Options, Scenario, build},
     procedures::{Goal, Masters, Task, Undo},
@@ -147,10 +147,12 @@ async fn run_on_scenario(command: Command, mut scenario: Scenario, theme: Theme,
 }
 
 async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: &Console) -> Code {
+    Box::pin(host_names::check(&command, hosts, console)).await.map_err(|why| console.bad_input(why))?;
     match command {
         Command::Apply(args) => {
             let extras = Extras { powered_off: args.powered_off, ..args.run.extras(theme) };
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+            let hosts = &hosts.clone().evicting(Evictions::Named(args.evict));
             run_steps(hosts, Task { goal: Masters.into(), stop_after: args.run.stop_after }, flags, extras, console)
                 .await
         }

@@ -16,7 +16,7 @@ use crate::{
         session::Hosts,
         tui::{self, Visit},
     },
-    cluster::{Cluster, Node, Role, file},
+    cluster::{Cluster, Evictions, Node, Role, file},
     engine::{Outcome, Risk, plan::FileDiff},
     practice::Scenario,
     procedures::{Masters, NamedChange, Prepared, Task},
@@ -37,7 +37,8 @@ pub async fn run(found: &Hosts, change: &NamedChange, args: &ChangeArgs, theme: 
     } else {
         edit::preview_of(file::write(hosts.cluster()), &hosts, &edit)
     };
-    let (mut edited, file) = preview.map_err(bad_input)?;
+    let (edited, file) = preview.map_err(bad_input)?;
+    let mut edited = edited.evicting(Evictions::Named(args.apply.evict.clone()));
     let Some(flags) = run.no_tui.flags(run.on_failure, args.apply.take_over_lock) else {
         return Box::pin(tui::show(Visit { edit, ..Visit::of(hosts, Some(task)) }, run.extras(theme))).await;
     };

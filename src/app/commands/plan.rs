@@ -96,7 +96,7 @@ async fn probe_all(steps: &[PhasedStep], is_outage: bool, console: &Console) -> 
     for step in steps {
         match step.probe().await {
             Ok(probe) => {
-                todo += usize::from(matches!(probe, Probe::Todo(_)));
+                todo += usize::from(matches!(probe, Probe::Todo(_)) || step.is_left_to_operator());
                 if !is_markdown(console) {
                     print_step(step, &probe, todo > 0, console).await;
                 }
@@ -120,7 +120,7 @@ async fn probe_all(steps: &[PhasedStep], is_outage: bool, console: &Console) -> 
 async fn print_step(step: &PhasedStep, probe: &Probe, is_after_changes: bool, console: &Console) {
     let id = &step.id();
     match probe {
-        Probe::Done(seen) => {
+        Probe::Done(seen) if !step.is_left_to_operator() => {
             let line = if is_after_changes && step.follows() {
                 tr!("[plan] {id}: depends on what the earlier steps change", id)
             } else {
@@ -133,7 +133,7 @@ async fn print_step(step: &PhasedStep, probe: &Probe, is_after_changes: bool, co
             let lines = findings.iter().flat_map(|finding| plain::finding(&prefix, finding));
             console.tell(&Record::Blocked { step: Some(id), findings: FindingJson::all(findings) }, lines);
         }
-        Probe::Todo(_) => match step.preview().await {
+        Probe::Done(_) | Probe::Todo(_) => match step.preview().await {
             Ok(plan) => console.tell(&Record::plan(id, &plan.view), plain::plan(id, &step.title(), &plan.view)),
             // Not an error: the step may need a file that an earlier step creates.
             Err(e) => print_not_planned(step, &e, console),

@@ -310,6 +310,7 @@ impl<'t> Tui<'t> {
 
     /// The connections to these hosts: those that are open, if the cluster file is the same.
     pub fn session_for(&self, hosts: &Hosts) -> Session {
+        let hosts = &hosts.clone().evicting(crate::cluster::Evictions::Prompted);
         let open = self.session.clone().filter(|session| session.cluster == *hosts.cluster());
         open.unwrap_or_else(|| {
             let (progress, task) = forward(&self.asker.to, connect_msg);

@@ -154,6 +154,7 @@ impl Tui<'_> {
         let done = ready.outline.steps.iter().take_while(|step| matches!(step.ahead, Ahead::Done(_))).count();
         let Some(prepared) = ready.prepared.take() else { return };
         let hosts = ready.hosts.clone();
+        hosts.begin_run(&prepared);
         let session = ready.session.clone();
         let checked = ready.checked.clone();
         self.use_hosts(hosts, session);

@@ -102,6 +102,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         packages: packages.unwrap_or_default(),
         worker_batch,
         max_unavailable: None,
+        evictions: crate::cluster::Evictions::default(),
         set_hostname: set_hostname.unwrap_or(true),
         lifetime_days: lifetime.map(|spot| spot.value),
         lang,

@@ -82,6 +82,10 @@ impl Engine {
         let id = step.id();
         let reads = SharedReads::default();
         match reads.attach(step).probe().await.map_err(|error| before(trs!("checking the cluster"), error))? {
+            Probe::Done(_) if step.is_left_to_operator() => {
+                self.state(&id, StepState::Skipped);
+                return Ok(StepEnd::AlreadyDone);
+            }
             Probe::Done(seen) => {
                 self.log(Record::Found { step: step.log_name(), seen: seen.clone() })?;
                 self.state(&id, StepState::AlreadyDone(seen));

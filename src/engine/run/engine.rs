@@ -17,7 +17,7 @@ use crate::{
     actions::{ActionContext, ActionError, ActionProgress, lock::Lease},
     cluster::Cluster,
     engine::{
-        Ending, Event, Operator, Outcome, PhasedStep, RunLog, StepId,
+        Ending, Event, Operator, Outcome, PhasedStep, Risk, RunLog, StepId,
         confirm::Choice,
         event::{StepInfo, StepState},
         failure::{failure, unsure},
@@ -88,6 +88,7 @@ impl Engine {
     /// Runs all steps. The error is the ending of a run that ended early.
     async fn run_steps(&mut self, steps: &[PhasedStep], run: &mut Progress<'_>) -> Result<Ending, Ending> {
         let mut changed = 0;
+        let mut changes = Vec::new();
         let cluster = Record::Cluster(self.guard.identity().clone());
         self.run_log.write(cluster).map_err(|e| Outcome::Failed.because(e.to_string()))?;
         self.begin(steps, run.locked).await?;
@@ -95,7 +96,7 @@ impl Engine {
             if self.stop.load(Ordering::SeqCst) {
                 return Err(Outcome::Stopped.because(tr!("stopped before {id}; run again to continue", id = step.id())));
             }
-            match self.run_step(step, run).await? {
+            match self.run_step(step, run, &changes).await? {
                 StepEnd::NeedsLock => {
                     run.at = 0;
                     run.locked = true;
@@ -103,6 +104,8 @@ impl Engine {
                 }
                 end => {
                     changed += usize::from(matches!(end, StepEnd::Done));
+                    changes.extend((matches!(end, StepEnd::Done) && step.risk() > Risk::ReadOnly).then(|| step.id()));
+                    self.hand_over(step).map_err(|why| Outcome::Failed.because(why))?;
                     run.at += 1;
                 }
             }
@@ -125,8 +128,13 @@ impl Engine {
         Ok(Outcome::Done.because(why))
     }
 
-    /// Runs one step, and repeats it as often as the operator chooses to retry.
-    async fn run_step(&mut self, step: &PhasedStep, run: &mut Progress<'_>) -> Result<StepEnd, Ending> {
+    /// Runs one step, and repeats it as often as the operator chooses to retry. `changes` are the steps that have run.
+    async fn run_step(
+        &mut self,
+        step: &PhasedStep,
+        run: &mut Progress<'_>,
+        changes: &[StepId],
+    ) -> Result<StepEnd, Ending> {
         let id = step.id();
         let mut attempt = Attempt::new(Vec::new());
         loop {
@@ -160,7 +168,7 @@ impl Engine {
                 Choice::Retry => self.wait_until_idle(unsure(&error).into_iter().collect()).await,
                 Choice::Undo if undoable => {
                     let outcome = if error.is_refusal() { Outcome::Refused } else { Outcome::Failed };
-                    return Err(outcome.because(self.undo(&undo_step).await));
+                    return Err(outcome.because(self.undo(&undo_step, changes).await));
                 }
                 Choice::Skip if step.skippable() => {
                     self.state(&id, StepState::Skipped);
@@ -177,6 +185,15 @@ impl Engine {
             }
             attempt = Attempt::new(undo);
         }
+    }
+
+    /// Tells the operator what a step has left to do.
+    fn hand_over(&mut self, step: &PhasedStep) -> Result<(), String> {
+        for text in step.tasks() {
+            self.run_log.write(Record::Task { text: text.clone() }).map_err(|e| e.to_string())?;
+            self.send(Event::Task(text));
+        }
+        Ok(())
     }
 
     /// Context for actions, and the receiver of their progress.

@@ -6,13 +6,13 @@ use super::{
 };
 use crate::{
     actions::ActionError,
-    engine::{Confirmed, Engine, SharedReads, event::StepState, step::SharedStep},
+    engine::{Confirmed, Engine, SharedReads, StepId, event::StepState, step::SharedStep},
     inspect::Severity,
 };
 
 impl Engine {
-    /// Undoes a failed step. Returns the result as text.
-    pub(super) async fn undo(&mut self, undo_step: &SharedStep) -> String {
+    /// Undoes a failed step. Returns the result as text. The steps before it have `changed` the cluster, and stay as they are.
+    pub(super) async fn undo(&mut self, undo_step: &SharedStep, changed: &[StepId]) -> String {
         let id = undo_step.id();
         let mut attempt = Attempt::new(Vec::new());
         let undone = async {
@@ -23,13 +23,28 @@ impl Engine {
         let error = match undone.await {
             Ok(()) => {
                 self.state(&id, StepState::Undone);
-                return tr!("{id} failed and was rolled back; the hosts are back in their previous state", id);
+                return self.summarize_rollback(&id, changed);
             }
             Err(StepError::Failed { doing, error, .. }) => format!("{doing}: {error}"),
             Err(StepError::RunLog(e)) => e.to_string(),
         };
         self.state(&id, StepState::Failed(error.clone()));
         tr!("the rollback of {id} is incomplete: {error}; fix this, then run banister undo", id, error)
+    }
+
+    fn summarize_rollback(&self, id: &StepId, changed: &[StepId]) -> String {
+        let of_earlier_runs = self.earlier.iter().map(|begun| begun.step.clone());
+        let mut remaining = Vec::new();
+        for step in of_earlier_runs.chain(changed.iter().map(ToString::to_string)) {
+            if step != id.to_string() && !remaining.contains(&step) {
+                remaining.push(step);
+            }
+        }
+        if remaining.is_empty() {
+            return tr!("{id} failed and was rolled back", id);
+        }
+        let steps = remaining.join(", ");
+        tr!("{id} failed, and only this step was rolled back; the changes of these steps remain: {steps}", id, steps)
     }
 
     /// Returns the reason why a failed step can't be undone now.

@@ -268,7 +268,7 @@ impl Rules<'_, '_> {
     fn check_firewalls(&self) {
         let Some(model) = self.balancers.model(Program::Keepalived) else { return };
         for (node, seen) in self.view.of(Role::New) {
-            let Protection { wanted, passage, .. } = super::firewall::protection(self.view, &seen.facts);
+            let Protection { wanted, passage, .. } = super::firewall::protection(self.view, node, &seen.facts);
             let command = if passage == Passage::Rules {
                 continue;
             } else if wanted.firewalld {

@@ -56,6 +56,7 @@ codes! {
     HostReadOnly = "host.read-only",
     HostSpaceUnknown = "host.disk-space-unknown",
     HostFirewall = "host.firewall-on",
+    HostFirewallOpen = "host.firewall-more-open",
     HostFirewallAtBoot = "host.firewall-on-at-boot",
     HostArchitecture = "host.architecture-differs",
     HostAddress = "host.address-missing",
@@ -99,6 +100,9 @@ codes! {
     NodeNameTaken = "node.name-taken",
     NodeSuperseded = "node.superseded",
     NodeBarePods = "node.pods-without-controller",
+    NodePodData = "node.pod-data",
+    NodeLastReplica = "node.last-replica",
+    NodeBudget = "node.disruption-budget",
     NodeIsWorker = "node.already-worker",
 
     BalancerUnknown = "balancer.unknown",
@@ -241,6 +245,9 @@ codes! {
 impl Code {
     /// The findings about clocks, whose severity for a run depends on its [`ClockUse`](crate::inspect::ClockUse).
     pub const CLOCKS: [Self; 3] = [Self::HostDrift, Self::HostClock, Self::OwnClock];
+
+    /// What blocks the drain of a node.
+    pub const OF_DRAIN: [Self; 4] = [Self::NodeBarePods, Self::NodePodData, Self::NodeLastReplica, Self::NodeBudget];
 
     /// Components that do not work. Each needs only those before it.
     pub const OUTAGES: [Self; 8] = [

@@ -7,8 +7,10 @@ use crate::{
     remote::{Facts, script::firewall::Protections},
 };
 
-pub(super) fn protection(view: &View<'_>, new: &Facts) -> Protection {
-    Protection::among(view.cluster.firewall, new, view.of(Role::Existing).map(|(_, seen)| &seen.facts))
+pub(super) fn protection(view: &View<'_>, new: &Node, own: &Facts) -> Protection {
+    let peers =
+        view.of(Role::Existing).filter(|(node, _)| view.cluster.is_etcd_host(node) == view.cluster.is_etcd_host(new));
+    Protection::among(view.cluster.firewall, own, peers.map(|(_, seen)| &seen.facts))
 }
 
 pub(super) fn check(view: &View<'_>, node: &Node, facts: &Facts) {
@@ -18,8 +20,7 @@ pub(super) fn check(view: &View<'_>, node: &Node, facts: &Facts) {
     let on = tr!("{on} active", on = now.names());
     check_next_boot(view, node, facts);
     if node.role == Role::New {
-        check_new(view, node, protection(view, facts), on);
-        check_own_rules(view, node, facts);
+        check_new(view, node, protection(view, node, facts), on);
     } else if !now.is_none() {
         view.on(node).info(
             Code::HostFirewall,
@@ -36,7 +37,7 @@ pub(super) fn check(view: &View<'_>, node: &Node, facts: &Facts) {
 
 /// Reports the protections that a reboot would turn on. No connection test can reveal what they would block.
 fn check_next_boot(view: &View<'_>, node: &Node, facts: &Facts) {
-    let planned = (node.role == Role::New).then(|| protection(view, facts));
+    let planned = (node.role == Role::New).then(|| protection(view, node, facts));
     let returning = facts.off_until_reboot.without(planned.map(|planned| planned.wanted).unwrap_or_default());
     let stopped = trs!("firewalld is stopped, but will start at the next boot");
     if planned.is_some_and(|planned| planned.disables_firewalld) {
@@ -76,12 +77,12 @@ fn check_new(view: &View<'_>, node: &Node, protection: Protection, on: String) {
     let client = view.cluster.ports.etcd_client;
     let peer = view.cluster.ports.etcd_peer;
     let choice = view.cluster.firewall;
-    if !protection.lacking.is_none() {
+    // A missing firewall is a blocker of the prerequisites.
+    if protection.lacking.selinux {
         host.warn(
             Code::HostFirewall,
-            tr!("lacks {names}, which all existing masters have enabled", names = protection.lacking.names()),
-            trs!("This host would be less protected than the existing masters. banister cannot install a \
-                 firewall, or enable a disabled SELinux."),
+            tr!("lacks {names}, which all existing masters have enabled", names = "SELinux"),
+            trs!("This host would be less protected than the existing masters. banister cannot enable a disabled SELinux."),
             trs!("Install or enable it on this host, then run again. To accept the difference, set `firewall: keep` in the cluster file."),
         );
     }
@@ -127,25 +128,4 @@ fn check_new(view: &View<'_>, node: &Node, protection: Protection, on: String) {
         Passage::Untouched | Passage::Rules => return,
     };
     host.info(Code::HostFirewall, on, why, trs!("No action needed: the TLS test checks whether the ports are open."));
-}
-
-/// banister neither reads nor changes rules that a unit loads without firewalld or ufw.
-fn check_own_rules(view: &View<'_>, node: &Node, facts: &Facts) {
-    let mut masters = view.of(Role::Existing).map(|(_, seen)| &seen.facts.packet_filter);
-    let usual = masters.next().filter(|first| masters.all(|other| other == *first)).and_then(Option::as_ref);
-    match (&facts.packet_filter, usual) {
-        (Some(unit), _) => view.on(node).info(
-            Code::HostFirewall,
-            tr!("{unit}.service loads firewall rules", unit),
-            trs!("banister does not change this. The TLS test checks whether the new members can connect."),
-            trs!("Allow the same ports in these rules as on the existing masters."),
-        ),
-        (None, Some(unit)) if view.cluster.firewall == FirewallChoice::Match => view.on(node).warn(
-            Code::HostFirewall,
-            tr!("lacks {names}, which all existing masters have enabled", names = format!("{unit}.service")),
-            trs!("This host would be less protected than the existing masters. banister does not copy such rules."),
-            trs!("Install or enable it on this host, then run again. To accept the difference, set `firewall: keep` in the cluster file."),
-        ),
-        (None, _) => {}
-    }
 }

@@ -1,6 +1,8 @@
 //! What the copied files expect of a new host: the accounts that own them, the host names in them, and kernel settings.
 
 mod accounts;
+mod firewall;
+mod firewall_commands;
 mod kernel;
 mod names;
 mod read;

@@ -7,7 +7,7 @@ use std::{
 
 use futures::future::join_all;
 
-use super::{HostsEntry, accounts, kernel, names};
+use super::{HostsEntry, accounts, firewall, kernel, names};
 use crate::{
     cluster::{Cluster, EtcdRuns, HostName, Node},
     formats::renaming::Words,
@@ -101,7 +101,7 @@ fn awaits_files(cluster: &Cluster, observed: &Observed, node: &Node) -> bool {
 fn unreadable(node: &Node, why: &RemoteError) -> Prerequisites {
     let finding = Finding::block(
         Some(&node.name),
-        tr!("its accounts, host names and kernel settings cannot be compared: {why}", why),
+        tr!("its accounts, host names, firewall and kernel settings cannot be compared: {why}", why),
         trs!("It is unknown whether a new master would run like the others."),
         trs!("Fix this error, then run again."),
     );
@@ -126,6 +126,8 @@ async fn compare(
     let pair = Pair { cluster, remote, observed, new, source, seen, setup };
     Box::pin(accounts::compare(&pair, &mut found)).await?;
     Box::pin(names::compare(&pair, api.filter(|_| is_master), &mut found)).await?;
-    found.findings.extend(Box::pin(kernel::compare(&pair)).await?);
+    let (of_kernel, of_firewall) =
+        tokio::try_join!(Box::pin(kernel::compare(&pair)), Box::pin(firewall::compare(&pair)))?;
+    found.findings.extend(of_kernel.into_iter().chain(of_firewall));
     Ok(found)
 }

@@ -11,6 +11,7 @@ mod complaints;
 pub mod docker;
 pub mod encryption;
 pub mod endpoint;
+mod evictions;
 mod external;
 pub mod kubeadm;
 pub mod kubelet;

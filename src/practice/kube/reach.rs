@@ -1,7 +1,10 @@
 //! Requests that an apiserver passes to a kubelet: the log of a static pod, and kubelet's health.
 
 use super::api::Reply;
-use crate::{cluster::HostName, formats::flags::flag, practice::world::World};
+use crate::{cluster::HostName, formats::flags::flag, pki::CertInfo, practice::world::World};
+
+const USER: &str = "kube-apiserver-kubelet-client";
+const BINDING: &str = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/kubeadm:apiserver-kubelet-client";
 
 /// `None` for any other request.
 pub(super) fn answer(world: &mut World, apiserver: &HostName, parts: &[&str]) -> Option<Reply> {
@@ -27,6 +30,12 @@ pub(super) fn answer(world: &mut World, apiserver: &HostName, parts: &[&str]) ->
     let cert = flag(&process.args, "kubelet-client-certificate").and_then(|path| files.text(path)).unwrap_or_default();
     if kube.kubelet_clients.insert(apiserver.clone(), cert.clone()).is_some_and(|used| used != cert) {
         return failed("use of closed network connection");
+    }
+    // Without a group, the certificate has only the rights of kubeadm's binding.
+    let has_no_group = CertInfo::from_pem(cert.as_bytes()).is_ok_and(|cert| cert.subject == format!("CN={USER}"));
+    if has_no_group && kube.stores.values().all(|store| !store.objects.contains_key(BINDING)) {
+        let message = format!("Forbidden (user={USER}, verb=get, resource=nodes, subresource=proxy)");
+        return Some(Reply::no(403, "Forbidden", message));
     }
     Some(Reply::text(200, text))
 }

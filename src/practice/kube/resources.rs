@@ -38,6 +38,9 @@ impl Request<'_> {
                 let on = field.as_deref().and_then(|f| f.strip_prefix("spec.nodeName="));
                 let page = if on.is_some() { Page::default() } else { self.page() };
                 let mut pods = self.pods(|node, _| on.map_or_else(|| page.has(node), |on| on == node));
+                if parts.len() > 3 {
+                    pods.retain(|pod| pod["metadata"]["namespace"].as_str().is_none_or(|own| own == "kube-system"));
+                }
                 let labels = parameter(self.asked.query, "labelSelector").unwrap_or_default();
                 for (key, value) in labels.split(',').filter_map(|l| l.split_once('=')) {
                     pods.retain(|pod| pod["metadata"]["labels"][key] == value.trim_start_matches('='));
@@ -47,7 +50,23 @@ impl Request<'_> {
                 }
                 Ok(page.reply("PodList", pods))
             }
-            ["api", "v1", "namespaces", _, "pods"] => Ok(list("PodList", &[])),
+            ["api", "v1", "namespaces", _, "pods"] => self.list("pods", &format!("/{}", parts.join("/"))),
+            ["api", "v1", "namespaces", namespace, "pods", name, "eviction"] => {
+                super::evictions::evict(self.store(), namespace, name)
+            }
+            ["apis", "policy", "v1", "namespaces", namespace, "poddisruptionbudgets"] => {
+                Ok(list("PodDisruptionBudgetList", &super::evictions::budgets(self.store(), namespace)))
+            }
+            ["api", "v1", kind @ "persistentvolumes", name]
+            | ["api", "v1", "namespaces", _, kind @ "persistentvolumeclaims", name]
+            | ["apis", "rbac.authorization.k8s.io", "v1", kind @ "clusterrolebindings", name] => {
+                self.object(kind, &format!("/{}", parts.join("/")), name)
+            }
+            ["apis", "rbac.authorization.k8s.io", "v1", kind @ "clusterrolebindings"]
+                if self.asked.method == "POST" =>
+            {
+                self.create(kind, &format!("/{}", parts.join("/")))
+            }
             ["api", "v1", "namespaces", "kube-system", "pods", name] => self.pod(name),
             ["api", "v1", "namespaces", "kube-system", "pods", name, "log"] => {
                 let own = self.store().agents.iter().find(|(_, a)| a.name == *name);
@@ -162,7 +181,12 @@ impl Request<'_> {
             value["status"] = json!({ "phase": "Running", "conditions": [{ "type": "Ready", "status": ready }] });
             Some(value)
         });
-        agents.chain(mirrors).collect()
+        let objects = kube.stores.get(&self.etcd).into_iter().flat_map(|s| &s.objects);
+        let stored = objects.filter_map(|(path, object)| {
+            let name = path.split_once("/pods/")?.1;
+            wanted(object.value["spec"]["nodeName"].as_str().unwrap_or_default(), name).then(|| object.value.clone())
+        });
+        agents.chain(mirrors).chain(stored).collect()
     }
 
     fn pod(&mut self, name: &str) -> Result<Reply, Reply> {

@@ -50,6 +50,7 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::UnitLog { unit, lines } => look::journal(host, unit, *lines),
         Look::PortsMissing { ports } => firewall::missing(host, ports),
         Look::Redirects => firewall::redirects(host),
+        Look::PacketFilter => firewall::packet_filter(host),
         Look::FirewallRules => firewall::rules(host),
         Look::FindPrograms { programs } => package::find(world, host, programs),
         Look::KubeadmPhases => kube::kubeadm::phases(host),

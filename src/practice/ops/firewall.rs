@@ -101,8 +101,24 @@ pub fn rules(host: &Host) -> Done {
         let ports: Vec<_> = ports.iter().map(|port| format!("{port}/tcp")).collect();
         lines.push(format!("default public\nfirewalld public\nfirewalld   ports: {}", ports.join(" ")));
     }
+    lines.extend(host.filter_lines.iter().filter(|line| !is_plain(line)).cloned());
     lines.extend(host.ufw.iter().flat_map(|(_, ports)| ports).map(|port| format!("ufw allow {port}/tcp")));
+    lines.extend(host.ufw.as_ref().map(|_| "ufw-file /etc/default/ufw:DEFAULT_INPUT_POLICY=\"DROP\"".to_owned()));
     Done::out(lines.join("\n") + "\n")
+}
+
+fn is_plain(line: &str) -> bool {
+    ["iptables ", "ip6tables ", "nft ", "unreadable "].iter().any(|tool| line.starts_with(tool))
+}
+
+pub fn packet_filter(host: &Host) -> Done {
+    Done::out(
+        host.filter_lines
+            .iter()
+            .filter(|line| is_plain(line))
+            .flat_map(|line| [line.as_str(), "\n"])
+            .collect::<String>(),
+    )
 }
 
 pub fn set_rules(host: &mut Host, rules: &[Rule], is_added: bool) -> Result<(), Done> {

@@ -2,23 +2,29 @@
 //! it needs no `kubectl` and no open port between the jump host and the cluster. Answers may contain secrets and
 //! control characters: keep them in [`SecretBytes`](super::SecretBytes), and clean them before you show them.
 
+mod app_pod;
+mod budget;
 mod client;
 mod config;
 mod error;
-mod evictable;
 mod health;
 mod objects;
 mod pages;
+mod placement;
+mod selector;
 #[cfg(test)]
 mod tests;
 
+pub use app_pod::{AppPod, PodName, PodState, Volume};
+pub use budget::Budget;
 pub use client::{ApiAt, Body, KubeApi, KubeLook};
 pub use config::read_kubeconfig;
 pub use error::KubeError;
-pub use evictable::Evictable;
 pub use health::Health;
 pub use objects::{DaemonSet, LastChange, Node, Pod, Secret, Taint};
 pub(crate) use objects::{bytes, changed_at, encoded};
 pub use pages::Listing;
+pub use placement::{HOSTNAME, Placement};
+pub use selector::{Labels, Selector};
 
 pub use super::Route;

@@ -58,6 +58,8 @@ pub enum Look {
     PortsMissing { ports: Vec<u16> },
     /// Prints the rules of firewalld and ufw; [`Rules::parse`](crate::remote::script::firewall::Rules::parse) parses them.
     FirewallRules,
+    /// Prints the rules of iptables and nftables; [`Filter::parse`](crate::remote::script::filter::Filter::parse) parses them.
+    PacketFilter,
     /// Prints the NAT rules for the connections of the host itself, as `iptables -S` does.
     Redirects,
     /// Lists the main processes of nginx and haproxy; [`parse`](crate::remote::script::proxy::parse) parses the output.
@@ -138,6 +140,7 @@ impl Look {
             Self::ContainerState { .. } | Self::PodLog { .. } | Self::Holders { .. } => 30,
             Self::FindPrograms { .. }
             | Self::FirewallRules
+            | Self::PacketFilter
             | Self::Owners { .. }
             | Self::KubeadmPhases
             | Self::Several { .. }
@@ -175,7 +178,7 @@ impl Look {
             Self::FollowLog { unit, .. } => tr!("follow the journal of {unit}.service", unit),
             Self::PortsMissing { ports } => tr!("check whether TCP ports {ports} are open", ports = join(ports)),
             Self::FindPrograms { programs } => tr!("find binaries: {programs}", programs = programs.join(", ")),
-            Self::FirewallRules | Self::Redirects => trs!("read the firewall rules").into(),
+            Self::FirewallRules | Self::PacketFilter | Self::Redirects => trs!("read the firewall rules").into(),
             Self::Proxies => tr!("list processes: {programs}", programs = "nginx, haproxy"),
             Self::KubeadmPhases => trs!("list the phases that kubeadm supports").into(),
             Self::NodeSetup { .. } => trs!("check the container runtime, its images and the kernel settings").into(),

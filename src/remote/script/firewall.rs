@@ -1,14 +1,30 @@
 //! Scripts for firewalld, ufw and SELinux, and the rules of a firewall.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, net::IpAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Script, facts::Facts, script, shell::q};
+use super::{
+    Script,
+    facts::Facts,
+    filter::{Filter, Tool},
+    script,
+    shell::q,
+};
 use crate::remote::clean;
 
 /// Maximum number of rules that are read from one host.
 const MOST_RULES: usize = 200;
+
+/// Services and application profiles that stand for one port of a master.
+const SERVICES: [(&str, u16); 6] = [
+    ("ssh", 22),
+    ("OpenSSH", 22),
+    ("etcd-client", 2379),
+    ("etcd-server", 2380),
+    ("kube-apiserver", 6443),
+    ("kubelet", 10250),
+];
 
 /// Which of a host's protections are on, or are meant by an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -132,18 +148,41 @@ impl Rule {
         if matches!(self, Self::Ufw(_)) { firewalls.ufw } else { firewalls.firewalld }
     }
 
-    /// Whether it lets chosen addresses reach this port.
-    pub fn lets_some_reach(&self, port: u16) -> bool {
-        let text = self.to_string();
-        let names_port = text.split(|c: char| !c.is_ascii_digit()).any(|number| number == port.to_string());
-        let is_for_all_ports = !text.contains("port") && !text.contains("service") && !text.contains("protocol");
-        let has_source = match self {
-            Self::Firewalld { zone, setting: Setting::Source, .. } => return zone.as_deref() == Some("trusted"),
-            Self::Firewalld { zone: Some(_), setting: Setting::Port, .. } => return names_port,
-            Self::Firewalld { value, .. } => value.contains(" source ") && value.ends_with(" accept"),
-            Self::Ufw(words) => words[0] == "allow" && words.iter().any(|word| word == "from"),
+    /// The rules that open a TCP port in these firewalls for one address.
+    pub fn opening_for(from: IpAddr, port: u16, firewalls: Protections) -> impl Iterator<Item = Self> {
+        let family = if from.is_ipv4() { "ipv4" } else { "ipv6" };
+        let value =
+            format!(r#"rule family="{family}" source address="{from}" port port="{port}" protocol="tcp" accept"#);
+        let words = format!("allow from {from} to any port {port} proto tcp").split(' ').map(str::to_owned).collect();
+        let rules = [Self::Firewalld { zone: None, setting: Setting::RichRule, value }, Self::Ufw(words)];
+        rules.into_iter().filter(move |rule| rule.is_for(firewalls))
+    }
+
+    /// Whether it is a simple rule that lets every address reach this TCP port.
+    fn opens(&self, port: u16) -> bool {
+        let name = match self {
+            Self::Firewalld { zone: None, setting: Setting::Service, value } => value,
+            Self::Firewalld { .. } => {
+                return PortRange::of(self).is_some_and(|range| {
+                    range.zone.is_none() && range.protocol == "tcp" && (range.first..=range.last).contains(&port)
+                });
+            }
+            Self::Ufw(words) => match &words[..] {
+                [action, name] if action == "allow" => name,
+                _ => return false,
+            },
         };
-        has_source && (names_port || is_for_all_ports)
+        name.trim_end_matches("/tcp") == port.to_string() || SERVICES.contains(&(name.as_str(), port))
+    }
+
+    /// Whether it lets more connections reach the host.
+    fn allows(&self) -> bool {
+        match self {
+            Self::Firewalld { setting: Setting::Masquerade, .. } => false,
+            Self::Firewalld { setting: Setting::RichRule, value, .. } => value.contains(" accept"),
+            Self::Firewalld { zone, .. } => !matches!(zone.as_deref(), Some("drop" | "block")),
+            Self::Ufw(words) => words[0] != "route" && words.iter().all(|word| word != "out"),
+        }
     }
 
     /// The zone, service or application profile that a host must know for it.
@@ -213,6 +252,10 @@ pub struct Rules {
     pub in_use: BTreeSet<Rule>,
     /// The port at which sshd has accepted this login.
     pub ssh_port: Option<u16>,
+    /// The address from which this login has come.
+    pub ssh_client: Option<IpAddr>,
+    /// What they deny.
+    pub filter: Filter,
     /// Those of all zones.
     present: BTreeSet<Rule>,
     /// Names of zones, services and application profiles.
@@ -222,13 +265,16 @@ pub struct Rules {
 impl Rules {
     /// Parses the output of [`Look::FirewallRules`](crate::remote::Look::FirewallRules).
     pub fn parse(text: &str) -> Self {
-        let mut seen = Self::default();
+        let mut seen = Self { filter: Filter::parse(text), ..Self::default() };
         let mut default = String::new();
         let mut zones: Vec<(String, Vec<(Setting, String)>)> = Vec::new();
         for (key, raw) in text.lines().filter_map(|line| line.split_once(' ')) {
             let value = clean::line(raw.trim());
             match (key, zones.last_mut()) {
-                ("ssh", _) => seen.ssh_port = value.parse().ok(),
+                ("ssh", _) => {
+                    let (port, client) = value.split_once(' ').unwrap_or((&value, ""));
+                    (seen.ssh_port, seen.ssh_client) = (port.parse().ok(), client.parse().ok());
+                }
                 ("default", _) => default = value,
                 ("services", _) => seen.known.extend(raw.split_whitespace().map(clean::line)),
                 ("profile", _) => seen.known.extend([value]),
@@ -276,9 +322,38 @@ impl Rules {
         missing
     }
 
+    /// Whether these firewalls let every address reach a TCP port.
+    pub fn opens(&self, port: u16, firewalls: Protections) -> bool {
+        let mut policies = self.filter.entries.iter().filter(|entry| entry.table.is_empty() && entry.chain.is_empty());
+        !policies.any(|entry| if entry.tool == Tool::Ufw { firewalls.ufw } else { firewalls.firewalld })
+            || self.in_use.iter().any(|rule| rule.is_for(firewalls) && rule.opens(port))
+    }
+
+    /// Its rules that allow something which none of the `others` allows. SSH counts as one service, whatever its port is.
+    pub fn beyond(&self, others: &[&Self]) -> Vec<Rule> {
+        let all = Self { present: others.iter().flat_map(|other| other.in_use.clone()).collect(), ..Self::default() };
+        let opens_ssh = |rules: &Self, rule: &Rule| rules.ssh_port.is_some_and(|port| rule.opens(port));
+        let is_ssh_open = others.iter().any(|other| other.in_use.iter().any(|rule| opens_ssh(other, rule)));
+        let login = self.ssh_client.zip(self.ssh_port).into_iter();
+        let for_login: Vec<_> =
+            login.flat_map(|(from, port)| Rule::opening_for(from, port, Protections::ALL)).collect();
+        let is_same_service = |rule: &Rule| {
+            let is_open = |port: &u16| rule.opens(*port) && all.present.iter().any(|other| other.opens(*port));
+            (is_ssh_open && opens_ssh(self, rule)) || SERVICES.iter().map(|(_, port)| port).any(is_open)
+        };
+        let mut surplus = all.missing(self.in_use.clone());
+        surplus.retain(|rule| rule.allows() && !for_login.contains(rule) && !is_same_service(rule));
+        surplus
+    }
+
+    /// Whether this host has a zone, service or application profile with this name.
+    pub fn knows(&self, name: &str) -> bool {
+        self.known.contains(name)
+    }
+
     /// Whether this host knows the names in a rule.
     pub fn can_take(&self, rule: &Rule) -> bool {
-        rule.needs().into_iter().all(|name| self.known.contains(name))
+        rule.needs().into_iter().all(|name| self.knows(name))
     }
 }
 
@@ -341,11 +416,16 @@ fn settings_in(line: &str) -> Vec<(Setting, String)> {
 }
 
 /// The words are arguments of `ufw` on another host, so they must be a rule, and no option or other command.
-fn ufw_rule(line: &str) -> Option<Rule> {
+pub(super) fn ufw_words(line: &str) -> Option<Vec<String>> {
     let words: Vec<_> = shell_words::split(line).ok()?.into_iter().take_while(|word| word != "comment").collect();
     let action = words.get(usize::from(words.first()? == "route"))?;
-    let is_rule = (action == "allow" || action == "limit") && words.iter().all(|word| !word.starts_with('-'));
-    is_rule.then_some(Rule::Ufw(words))
+    let is_rule = matches!(action.as_str(), "allow" | "limit" | "deny" | "reject");
+    (is_rule && words.iter().all(|word| !word.starts_with('-'))).then_some(words)
+}
+
+/// A rule that allows something. One that denies works only at its place in the list, so it is compared, but not copied.
+fn ufw_rule(line: &str) -> Option<Rule> {
+    ufw_words(line).filter(|words| words.iter().take(2).any(|word| word == "allow" || word == "limit")).map(Rule::Ufw)
 }
 
 #[cfg(test)]
@@ -372,8 +452,8 @@ mod tests {
         assert_eq!(seen.ssh_port, Some(2222));
         let unknown: Vec<_> = seen.in_use.iter().filter(|rule| !seen.can_take(rule)).map(ToString::to_string).collect();
         assert_eq!(unknown, ["allow Nginx Full"]);
-        let is_limited = |port| seen.in_use.iter().any(|rule| rule.lets_some_reach(port));
-        assert_eq!([is_limited(2380), is_limited(2379), is_limited(179)], [true, false, false]);
+        let is_open = |port| seen.opens(port, Protections::ALL);
+        assert_eq!([is_open(2380), is_open(2379), is_open(179)], [false, false, true]);
     }
 
     #[test]

@@ -9,6 +9,7 @@ pub mod databases;
 pub mod etcd_version;
 pub mod facts;
 pub mod files;
+pub mod filter;
 pub mod firewall;
 pub mod holders;
 pub mod kubeadm;

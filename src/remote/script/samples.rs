@@ -113,6 +113,7 @@ impl Setup {
                    FollowLog { unit: word(), lines: 5 },
                    PortsMissing { ports: self.list([22, 2379]) },
                    FirewallRules,
+        PacketFilter,
         Redirects,
                    Proxies,
                    FindPrograms { programs: words() },

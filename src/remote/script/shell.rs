@@ -96,6 +96,7 @@ impl Look {
             }
             Self::PortsMissing { ports } => firewall::ports_missing(ports),
             Self::Redirects => super::redirect::LIST.into(),
+            Self::PacketFilter => super::filter::script(),
             Self::FirewallRules => firewall::read_rules(),
             Self::Proxies => proxy::script(),
             Self::FindPrograms { programs } => package::find(programs),

@@ -30,6 +30,7 @@ impl Look {
             Self::UnitLog { unit, lines } => format!("journalctl -u {} -n {lines}", word(unit)),
             Self::FollowLog { unit, lines } => format!("journalctl -u {} -n {lines} -f", word(unit)),
             Self::PortsMissing { .. } | Self::Redirects => "iptables -t nat -S OUTPUT".into(),
+            Self::PacketFilter => "iptables-save; ip6tables-save; nft list ruleset".into(),
             Self::FirewallRules => "firewall-cmd --list-all-zones || ufw status".into(),
             Self::Proxies => "pgrep -a 'nginx|haproxy'".into(),
             Self::FindPrograms { programs } => format!("type {}", words(programs)),

@@ -103,7 +103,8 @@ impl Planner<'_> {
         // The step that prepares the host opens that of the API.
         let ports: Vec<_> = ports.into_iter().filter(|port| *port != self.cx.cluster.ports.api).collect();
         let seen = self.cx.observed.host(&self.node.name);
-        let passage = seen.map(|seen| Protection::of(&self.cx.cluster, &self.cx.observed, &seen.facts).passage);
+        let passage =
+            seen.map(|seen| Protection::of(&self.cx.cluster, &self.cx.observed, self.node, &seen.facts).passage);
         if passage != Some(Passage::Ports) || ports.is_empty() {
             return Ok(());
         }

@@ -54,10 +54,13 @@ pub fn clients(cx: &Ctx) -> Vec<ApiAt> {
     cx.answering().chain(&cx.cluster.workers).filter_map(client).take(CLIENTS).collect()
 }
 
-fn goal(cx: &Ctx, node: &Node) -> BalancerUpdated {
+pub(super) fn endpoint(cx: &Ctx) -> Endpoint {
     let masters = cx.cluster.masters.all().map(|master| master.address).collect();
-    let endpoint =
-        Endpoint { from: clients(cx), masters, share_certificate: cx.cluster.installed() == Installed::Copies };
+    Endpoint { from: clients(cx), masters, share_certificate: cx.cluster.installed() == Installed::Copies }
+}
+
+fn goal(cx: &Ctx, node: &Node) -> BalancerUpdated {
+    let endpoint = endpoint(cx);
     BalancerUpdated { endpoint, master: own(&cx.cluster, node), is_wanted: node.role != Role::Removed }
 }
 
@@ -68,7 +71,13 @@ impl StepOn<Node> for Balancer {
     type State = BTreeSet<IpAddr>;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
-        goal(cx, node).endpoint.behind(&cx.remote).await
+        Ok(goal(cx, node).endpoint.behind(&cx.remote).await?.masters)
+    }
+
+    /// A virtual IP is on one master at a time, so there is nothing to wait for. The final verification names the task.
+    fn is_left_to_operator(&self, cx: &Ctx, node: &Node, behind: &Self::State) -> bool {
+        let goal = goal(cx, node);
+        goal.is_wanted && behind.len() == 1 && !goal.holds(behind)
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, behind: &Self::State) -> Probe {
@@ -82,15 +91,8 @@ impl StepOn<Node> for Balancer {
                 .map(|m| &m.name),
         );
 
-        if goal.holds(behind) {
+        if goal.holds(behind) || self.is_left_to_operator(cx, node, behind) {
             Probe::Done(tr!("the API endpoint points to {masters}", masters))
-        } else if goal.is_wanted && behind.len() == 1 {
-            // A virtual address is on one master at a time, so there is nothing to wait for.
-            Probe::Done(tr!(
-                "the API endpoint points only to {masters}; not verified: {what}",
-                masters,
-                what = goal.instruction()
-            ))
         } else {
             Probe::Todo(goal.instruction())
         }

@@ -6,4 +6,5 @@ pub mod leftovers;
 pub mod lists;
 pub mod offline;
 pub mod proxies;
+pub mod tolerance;
 pub(super) mod worker_proxy;

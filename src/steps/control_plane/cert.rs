@@ -4,10 +4,7 @@ use super::apiserver::{Certs, lacking};
 use crate::{
     pki::{San, with_added},
     steps::{
-        certs::{
-            hosts::now,
-            reissue::{key_note, lifetime},
-        },
+        certs::{hosts::now, reissue::key_note},
         prelude::*,
     },
 };
@@ -94,7 +91,7 @@ impl StepOn<Cluster> for Sign {
         let signer = tr!("signed by {host}:{ca_key}", host, ca_key = seen.ca.key.display());
         let edit = cx.edit_cert(&ABOUT, &host, &state, Previous::Cert(&seen.in_use), seen.ca);
         let edit = edit.like(source, &seen.in_use_path).with_sans(sans);
-        plan.issue(edit.note(key_note(&seen.in_use)).note(lifetime(cx, &seen.in_use)).note(signer));
+        plan.issue(edit.note(key_note(&seen.in_use)).note(signer));
         plan.note(trs!("later steps install it on the apiservers"));
         Ok(())
     }

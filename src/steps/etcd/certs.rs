@@ -16,7 +16,7 @@ use crate::{
     steps::{
         certs::{
             copy::{Expected, copy_cert},
-            reissue::{key_note, lifetime},
+            reissue::key_note,
         },
         copy::copied::holds_etcd,
         prelude::*,
@@ -93,7 +93,7 @@ async fn replace(cx: &Ctx, node: &Node, lacking: Lacking, plan: &mut Plan) -> Re
         copy_cert(cx, file, expected, previous, notes, plan).await?;
     } else {
         let edit = cx.edit_cert(&ABOUT, host, &state, previous, cx.signer_of(&lacking.now, &cx.source().name)?);
-        plan.issue(edit.with_sans(lacking.sans).note(key_note(&lacking.now)).note(lifetime(cx, &lacking.now)));
+        plan.issue(edit.with_sans(lacking.sans).note(key_note(&lacking.now)));
     }
     Ok(())
 }

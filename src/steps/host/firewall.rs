@@ -6,11 +6,11 @@ use futures::future::try_join_all;
 
 use crate::{
     formats::renaming::has_word,
-    inspect::protection::{Passage, Protection},
+    inspect::protection::{Passage, Protection, peers},
     remote::{
         Facts,
         op::UnitVerb,
-        script::firewall::{Protections, Rule},
+        script::firewall::{Protections, Rule, Rules},
     },
     steps::prelude::*,
 };
@@ -35,24 +35,29 @@ fn needed_ports(cx: &Ctx) -> [u16; 4] {
     [ports.etcd_client, ports.etcd_peer, ports.api, 10250]
 }
 
-/// The rules that all masters with these firewalls have, and those about a master: none needs a rule about itself.
-async fn rules_of_masters(cx: &Ctx, node: &Node, firewalls: Protections) -> Result<BTreeSet<Rule>> {
-    let peers = if cx.cluster.is_etcd_host(node) { &cx.cluster.etcd_hosts } else { &cx.cluster.masters };
+/// The rules of the peers that have one of these firewalls.
+async fn read_peers(cx: &Ctx, node: &Node, firewalls: Protections) -> Result<Vec<Rules>> {
+    let peers = peers(&cx.cluster, node);
     let has_same = |master: &&Node| {
         let on = cx.observed.host(&master.name).map(|seen| Protections::of(&seen.facts)).unwrap_or_default();
         (on.firewalld && firewalls.firewalld) || (on.ufw && firewalls.ufw)
     };
     let reads: Vec<_> = peers.keep.iter().filter(has_same).map(|master| cx.on(&master.name).firewall_rules()).collect();
-    let all = try_join_all(reads).await?;
+    Ok(try_join_all(reads).await?)
+}
+
+/// The rules that `all` peers have, and those about a peer: none needs a rule about itself.
+fn shared_rules(cx: &Ctx, node: &Node, all: &[Rules], firewalls: Protections) -> BTreeSet<Rule> {
+    let peers = peers(&cx.cluster, node);
     let is_about_master =
         |rule: &Rule| peers.all().any(|master| has_word(&rule.to_string(), &master.address.to_string()));
     let counts = |rule: &&Rule| all.iter().all(|seen| seen.in_use.contains(rule)) || is_about_master(rule);
-    Ok(all.iter().flat_map(|seen| &seen.in_use).filter(|rule| rule.is_for(firewalls)).filter(counts).cloned().collect())
+    all.iter().flat_map(|seen| &seen.in_use).filter(|rule| rule.is_for(firewalls)).filter(counts).cloned().collect()
 }
 
 impl FirewallChanges {
     pub async fn read(cx: &Ctx, node: &Node, facts: &Facts) -> Result<Self> {
-        let protection = Protection::of(&cx.cluster, &cx.observed, facts);
+        let protection = Protection::of(&cx.cluster, &cx.observed, node, facts);
         let mut changes = Self {
             off: protection.to_turn_off(),
             on: protection.to_turn_on(),
@@ -70,11 +75,12 @@ impl FirewallChanges {
 
     async fn add_rules(&mut self, cx: &Ctx, node: &Node, firewalls: Protections) -> Result<()> {
         let own = cx.on(&node.name).firewall_rules().await?;
+        let all = read_peers(cx, node, firewalls).await?;
         let (mut wanted, left_out): (BTreeSet<_>, _) =
-            rules_of_masters(cx, node, firewalls).await?.into_iter().partition(|rule| own.can_take(rule));
-        // A port that the masters open only for some addresses is not opened for all.
+            shared_rules(cx, node, &all, firewalls).into_iter().partition(|rule| own.can_take(rule));
+        // A port is opened for all addresses only if a master does that.
         let mut ports = needed_ports(cx).to_vec();
-        ports.retain(|port| !wanted.iter().any(|rule| rule.lets_some_reach(*port)));
+        ports.retain(|port| all.iter().any(|seen| seen.opens(*port, firewalls)));
         if self.on.has_firewall() {
             let Some(ssh) = own.ssh_port else {
                 return fail(tr!(
@@ -84,7 +90,11 @@ impl FirewallChanges {
                     on = self.on.names()
                 ));
             };
-            ports.push(ssh);
+            let is_public = all.iter().any(|seen| seen.ssh_port.is_some_and(|port| seen.opens(port, firewalls)));
+            match own.ssh_client.filter(|_| !is_public) {
+                Some(client) => wanted.extend(Rule::opening_for(client, ssh, firewalls)),
+                None => ports.push(ssh),
+            }
         }
         wanted.extend(ports.into_iter().flat_map(|port| Rule::opening(port, firewalls)));
         self.rules = own.missing(wanted);

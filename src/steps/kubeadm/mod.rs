@@ -8,6 +8,7 @@ pub mod files;
 pub mod images;
 pub mod join;
 pub mod kubelet;
+pub mod kubelet_access;
 pub mod lists;
 pub mod member;
 pub mod pods;

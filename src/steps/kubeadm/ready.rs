@@ -2,6 +2,7 @@
 
 use super::{
     join::{join_dir, source_kubelet},
+    kubelet_access::KubeletAccess,
     role,
     status::NewStatus,
 };
@@ -36,6 +37,7 @@ pub struct Readiness {
     /// Copies of the administrator's credentials: for kubelet's first start, or from an interrupted phase.
     left_over: Vec<FileState>,
     has_former_key: bool,
+    access: Option<KubeletAccess>,
 }
 
 /// Whether kubelet's bootstrap kubeconfig has a key that the administrator no longer has, as after `kubeadm certs renew`.
@@ -79,7 +81,8 @@ impl StepOn<Node> for Ready {
         }
         let mut left_over = cx.on(&node.name).stat_all(credentials).await?;
         left_over.retain(|file| file.kind != FileKind::Absent);
-        Ok(Readiness { at, listeners, role, status, missing, left_over, has_former_key })
+        let access = KubeletAccess::read(cx, &[node], &at, &api).await?;
+        Ok(Readiness { at, listeners, role, status, missing, left_over, has_former_key, access })
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &Readiness) -> Probe {
@@ -87,6 +90,7 @@ impl StepOn<Node> for Ready {
             (Some(missing), _) => Probe::Todo(missing.clone()),
             (None, Some(file)) => Probe::Todo(tr!("{path} is left over", path = file.path.display())),
             _ if seen.status.is_some() => Probe::Todo(trs!("kubeadm-config does not list it yet").into()),
+            _ if seen.access.is_some() => KubeletAccess::todo(),
             _ => Probe::Done(tr!("/readyz is ok, node {name} is Ready", name = cx.cluster.node_name(node))),
         }
     }
@@ -132,6 +136,9 @@ impl StepOn<Node> for Ready {
             units: vec![kube.kubelet_unit()],
         };
         plan.add(WaitMasters { at: seen.at, masters: vec![starting], deadline: SETTLES });
+        if let Some(access) = seen.access {
+            access.plan(plan);
+        }
         Ok(())
     }
 }

@@ -2,8 +2,12 @@
 
 use crate::{
     actions::kube::{DrainNode, KubeUndo},
-    inspect::{NodeSeen, Ready, leaving::check_pods},
-    remote::kube::{ApiAt, Evictable},
+    cluster::Evictions,
+    inspect::{
+        NodeSeen, Ready,
+        drain::{Destinations, Loss, NodePods, Refusal, unchosen},
+    },
+    remote::kube::{self, ApiAt, AppPod, HOSTNAME, KubeError, KubeLook},
     steps::{etcd::remove::Remains, prelude::*},
 };
 
@@ -11,26 +15,87 @@ pub const ABOUT: About = About::new("master.drain", Risk::Disruptive, EtcdNeed::
 
 pub struct Drain;
 
-pub struct NodePods {
+pub struct DrainState {
     at: ApiAt,
     /// Name of its node. Empty if that is not Ready.
     node: String,
     gets_pods: bool,
-    pods: Vec<Evictable>,
+    pods: NodePods,
+    destinations: Destinations,
+}
+
+/// The nodes that remain after the run. A new master that has not joined yet will be like the drained one.
+async fn read_destinations(cx: &Ctx, api: &KubeLook, drained: &str) -> Result<Destinations, KubeError> {
+    let masters = &cx.cluster.masters;
+    let is_at = |node: &kube::Node, host: &Node| node.addresses.contains(&host.address.to_string());
+    let is_departing = |node: &kube::Node| {
+        node.name == drained
+            || masters.remove.iter().any(|old| is_at(node, old) && cx.cluster.takes_address(old).is_none())
+    };
+    let (departing, mut nodes): (Vec<_>, Vec<_>) = api.nodes().await?.into_iter().partition(is_departing);
+    nodes.retain(|node| node.ready.is_ok() && !node.unschedulable);
+    if let Some(model) = departing.iter().find(|node| node.name == drained) {
+        for new in &masters.add {
+            if !nodes.iter().any(|node| is_at(node, new)) {
+                let mut future = kube::Node { name: cx.cluster.node_name(new), ..model.clone() };
+                future.labels.insert(HOSTNAME.into(), future.name.clone());
+                future.taints.retain(|taint| !taint.key.starts_with("node.kubernetes.io/"));
+                nodes.push(future);
+            }
+        }
+    }
+    Ok(Destinations { nodes, departing: departing.into_iter().map(|node| node.name).collect() })
+}
+
+impl DrainState {
+    async fn with_pods(mut self, cx: &Ctx, api: &KubeLook) -> Result<Self, KubeError> {
+        self.pods = NodePods::read(api, &self.node).await?;
+        if !self.pods.leaving.is_empty() {
+            self.destinations = read_destinations(cx, api, &self.node).await?;
+        }
+        Ok(self)
+    }
+
+    /// With `waits`, a budget does not block if it only lacks healthy pods: during the run, they may just be starting.
+    fn blockers(&self, cx: &Ctx, host: &HostName, waits: bool) -> Vec<Finding> {
+        let mut obstacles = self.pods.obstacles(&self.destinations);
+        obstacles.retain(|obstacle| !waits || obstacle.refusal != Refusal::Exhausted);
+        let losses = self.pods.losses(&self.destinations);
+        let open: Vec<_> = losses.iter().filter(|loss| !cx.cluster.evictions.allow(&loss.pod.to_string())).collect();
+        obstacles.iter().map(|obstacle| obstacle.finding(host)).chain(unchosen(host, &open)).collect()
+    }
+
+    /// Whether the next drain needs the replacement of this pod, because only one other replica is ready, on that node.
+    fn is_awaited(&self, pod: &AppPod) -> bool {
+        let departing = &self.destinations.departing;
+        let replicas = || self.pods.ready_replicas(pod);
+        pod.is_ready()
+            && self.pods.can_move(pod, &self.destinations)
+            && replicas().all(|other| departing.contains(&other.node))
+            && replicas().any(|other| other.node != self.node)
+    }
 }
 
 impl StepOn<Node> for Drain {
     const ABOUT: &'static About = &ABOUT;
-    type State = NodePods;
+    type State = DrainState;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<NodePods> {
-        let (Remains { node, .. }, (at, api)) = tokio::try_join!(Remains::read(cx, node), cx.kube())?;
+    async fn read(&self, cx: &Ctx, master: &Node) -> Result<DrainState> {
+        let (Remains { node, .. }, (at, api)) = tokio::try_join!(Remains::read(cx, master), cx.kube())?;
+        let (pods, destinations) = (NodePods::default(), Destinations::default());
+        let empty = DrainState { at, node: String::new(), gets_pods: false, pods, destinations };
+        let node = node.map_err(|unclear| ActionError::Blocked(vec![unclear]))?;
         // Without a kubelet, no eviction ends. Then the pods go together with the node.
-        Ok(match node.map_err(|unclear| ActionError::Blocked(vec![unclear]))?.filter(|node| node.ready == Ready::Yes) {
-            Some(NodeSeen { name, unschedulable, .. }) => {
-                NodePods { at, gets_pods: !unschedulable, pods: Evictable::on(&api, &name).await?, node: name }
-            }
-            None => NodePods { at, node: String::new(), gets_pods: false, pods: Vec::new() },
+        let Some(NodeSeen { name, unschedulable, .. }) = node.filter(|node| node.ready == Ready::Yes) else {
+            return Ok(empty);
+        };
+        DrainState { node: name, gets_pods: !unschedulable, ..empty }.with_pods(cx, &api).await.map_err(|why| {
+            ActionError::Blocked(vec![Finding::block(
+                Some(&master.name),
+                tr!("its pods and their disruption budgets cannot be read: {why}", why),
+                trs!("It is unknown what a drain would do to the applications on this node."),
+                trs!("Fix this error, then run again."),
+            )])
         })
     }
 
@@ -39,10 +104,15 @@ impl StepOn<Node> for Drain {
         true
     }
 
-    fn probe(&self, _: &Ctx, node: &Node, seen: &NodePods) -> Probe {
-        if let Some(finding) = check_pods(&node.name, &seen.pods) {
-            Probe::Blocked(vec![finding])
-        } else if seen.gets_pods || !seen.pods.is_empty() {
+    async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
+        Ok(self.read(cx, node).await?.blockers(cx, &node.name, false))
+    }
+
+    fn probe(&self, cx: &Ctx, node: &Node, seen: &DrainState) -> Probe {
+        let blockers = seen.blockers(cx, &node.name, true);
+        if !blockers.is_empty() {
+            Probe::Blocked(blockers)
+        } else if seen.gets_pods || !seen.pods.leaving.is_empty() {
             Probe::Todo(trs!("its node is not drained yet").into())
         } else {
             Probe::Done(trs!("no pods need to be evicted").into())
@@ -53,19 +123,39 @@ impl StepOn<Node> for Drain {
         crate::steps::host::retire::Retire.safety_check(cx, node).await
     }
 
-    async fn preview(&self, _: &Ctx, _: &Node, seen: NodePods, plan: &mut Plan) -> Result<()> {
-        let at = seen.at;
-        let node = seen.node;
-        let pods = join(&seen.pods);
-        if !pods.is_empty() {
-            plan.view.unavailable =
-                Some(tr!("these pods, until they run elsewhere; emptyDir data is lost: {pods}", pods));
+    async fn preview(&self, cx: &Ctx, master: &Node, seen: DrainState, plan: &mut Plan) -> Result<()> {
+        let DrainState { at, node, pods, destinations, .. } = &seen;
+        let losses = pods.losses(destinations);
+        for loss in &losses {
+            plan.warn(loss.sentence());
         }
-        plan.add(DrainNode { at: at.clone(), node: node.clone() });
-        let labels = Vec::new();
-        let taints = Vec::new();
-        let cordon = Some(!seen.gets_pods);
-        plan.undo(UndoAction::Kube(KubeUndo::Unmark { at, node, labels, taints, cordon }));
+        if !losses.is_empty() && cx.cluster.evictions == Evictions::Prompted {
+            plan.view.condition = Some(tr!("Evict the pods on {host} despite these losses?", host = master.name));
+        }
+        let mut accepted = Vec::new();
+        for pod in &pods.leaving {
+            if pods.is_alone(pod) || losses.iter().any(|Loss { pod: lost, .. }| *lost == pod.id) {
+                accepted.push(pod.id.clone());
+            } else if pod.has_started() && !pods.can_move(pod, destinations) {
+                plan.warn(tr!(
+                    "no remaining node admits pod {pod}, so its replacement will stay Pending",
+                    pod = pod.id
+                ));
+            }
+        }
+        if !pods.leaving.is_empty() {
+            let names = join(pods.leaving.iter().map(|pod| &pod.id));
+            plan.view.unavailable = Some(tr!("these pods, until they run elsewhere: {pods}", pods = names));
+        }
+        let awaited = pods.leaving.iter().filter(|pod| seen.is_awaited(pod)).cloned().collect();
+        plan.add(DrainNode { at: at.clone(), host: master.name.clone(), node: node.clone(), accepted, awaited });
+        plan.undo(UndoAction::Kube(KubeUndo::Unmark {
+            at: at.clone(),
+            node: node.clone(),
+            labels: Vec::new(),
+            taints: Vec::new(),
+            cordon: Some(!seen.gets_pods),
+        }));
         Ok(())
     }
 }

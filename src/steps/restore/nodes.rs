@@ -16,7 +16,10 @@ use crate::{
         clean,
         kube::{self, ApiAt, KubeLook},
     },
-    steps::{kubeadm::status::NewStatus, prelude::*},
+    steps::{
+        kubeadm::{kubelet_access::KubeletAccess, status::NewStatus},
+        prelude::*,
+    },
 };
 
 pub const ABOUT: About = About::new("restore.nodes", Risk::Disruptive, EtcdNeed::NotNeeded);
@@ -32,6 +35,7 @@ pub struct Outdated {
     obsolete: Vec<kube::Node>,
     /// kubeadm's list of masters, if it has to change.
     status: Option<NewStatus>,
+    access: Option<KubeletAccess>,
 }
 
 /// The action that registers the missing masters before the scheduler starts. It is empty until the API runs.
@@ -80,13 +84,18 @@ impl StepOn<Cluster> for UpdateNodes {
             Installed::Kubeadm => NewStatus::after_restore(cx, &api, &self.0).await?,
             Installed::Copies => None,
         };
-        Ok(Outdated { at, unregistered, obsolete, status })
+        let masters: Vec<_> = self.0.survivors.iter().filter(|one| one.has_apiserver()).map(|one| &one.node).collect();
+        let access = KubeletAccess::read(cx, &masters, &at, &api).await?;
+        Ok(Outdated { at, unregistered, obsolete, status, access })
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Outdated) -> Probe {
         let unregistered = seen.unregistered.iter().map(|master| &master.role.mark.node);
         let nodes = unregistered.chain(seen.obsolete.iter().map(|node| &node.name)).map(|name| format!("node/{name}"));
         let objects = clean::line(&join(nodes.chain(seen.status.iter().map(|_| "kubeadm-config".to_owned()))));
+        if objects.is_empty() && seen.access.is_some() {
+            return KubeletAccess::todo();
+        }
         if objects.is_empty() {
             return Probe::Done(tr!("the Nodes match the current masters"));
         }
@@ -108,6 +117,9 @@ impl StepOn<Cluster> for UpdateNodes {
         }
         for node in seen.obsolete {
             plan.add(DeleteNode { at: seen.at.clone(), node: node.name });
+        }
+        if let Some(access) = seen.access {
+            access.plan(plan);
         }
         Ok(())
     }

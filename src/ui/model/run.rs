@@ -62,6 +62,8 @@ pub struct Run {
     /// With the summary and the time.
     pub end: Option<(Outcome, String, Duration)>,
     pub report: Option<PathBuf>,
+    /// What the steps have left to the operator.
+    pub tasks: Vec<String>,
     pub inventory: Option<Box<Advice>>,
 }
 

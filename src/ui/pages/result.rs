@@ -71,7 +71,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         run::add_failure(model, failure, sheet);
     }
 
-    let mut next = Vec::new();
+    let mut next = run.tasks.clone();
     if *outcome == Outcome::Done {
         next.extend(run.intent.goal.afterwards(&model.cluster, &|node| plan::changes(run, node)));
     }
@@ -108,7 +108,10 @@ fn add_changes(model: &Model, lines: &mut Lines) {
         tr!("before {before}, now {now}", before, now)
     };
     lines.fact(trs!("voters"), &compare(|voters| voters.total.to_string()), Tone::Plain);
-    lines.fact(trs!("can lose"), &compare(|voters| voters.margin().max(0).to_string()), Tone::Strong);
+    let margins = compare(|voters| voters.margin().max(0).to_string());
+    // An open task can mean that the API endpoint tolerates less than etcd does.
+    let margins = if model.run.tasks.is_empty() { margins } else { tr!("{margins} (etcd members)", margins) };
+    lines.fact(trs!("can lose"), &margins, Tone::Strong);
     let done = model.run.steps.iter().filter(|step| matches!(step.state, StepState::Done(_)));
     let plans = done.clone().filter_map(StepRow::view);
     let files: BTreeSet<_> = plans.clone().flat_map(|plan| &plan.diffs).map(|diff| (&diff.host, &diff.path)).collect();

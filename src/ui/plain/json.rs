@@ -137,7 +137,7 @@ impl<'a> Record<'a> {
                 undo: failure.undo.as_ref().map(UndoJson::of),
             }),
             Event::Inventory(advice) => Self::Inventory(advice),
-            Event::Note(text) => Self::Note { text },
+            Event::Note(text) | Event::Task(text) => Self::Note { text },
             Event::Refused(findings) => Self::Blocked { step: None, findings: FindingJson::all(findings) },
             Event::Asking(_) | Event::Waiting(_) | Event::Finished(..) => return None,
         })

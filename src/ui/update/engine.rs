@@ -100,6 +100,7 @@ pub fn event(model: &mut Model, event: Event) {
                 step.doing.get_or_insert(Doing::new(None, model.now.at)).advance(progress, model.now.at);
             }
         }
+        Event::Task(text) => model.run.tasks.push(text),
         Event::Inventory(advice) => model.run.inventory = Some(advice),
         Event::Note(text) => {
             model.journal.note(model.now.epoch, None, &text);

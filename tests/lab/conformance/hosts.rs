@@ -141,6 +141,11 @@ async fn walls(twin: &mut Twin) {
         format!("{:?} {}", seen.ssh_port, seen.in_use.iter().any(|rule| rule.to_string() == "port 2379/tcp"))
     };
     twin.op("while it is off", "master04", Do::AddRules { rules: rules.clone() }).await;
+    twin.tried(Look::PacketFilter);
+    twin.both("master01: its packet filter", |side: super::twin::Side| async move {
+        format!("{:?}", side.reader().on(&HostName::new("master01")).packet_filter().await.expect("its filter"))
+    })
+    .await;
     twin.tried(Look::FirewallRules);
     twin.both("master04: its rules", has_rule).await;
     twin.op("on again", "master04", on(true)).await;

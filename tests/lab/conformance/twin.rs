@@ -103,6 +103,7 @@ operations! {
     Op::Do(Do::FirewallOff(_)) => "firewall off",
     Op::Do(Do::FirewallOn(_)) => "firewall on",
     Op::Look(Look::FirewallRules) => "firewall rules",
+    Op::Look(Look::PacketFilter) => "packet filter",
     Op::Look(Look::Redirects) => "redirects",
     Op::Do(Do::Redirect { .. }) => "redirect",
     Op::Do(Do::RestartProcess { .. }) => "restart a process",

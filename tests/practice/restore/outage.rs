@@ -269,10 +269,10 @@ impl Outage {
             lines.extend(assert_all_fit(&prepared, &notes.questions));
         }
         while let Ok(event) = sent.try_recv() {
-            if let Event::State(id, StepState::AlreadyDone(seen)) = event
-                && id.kind == "verify.final"
-            {
-                lines.push(seen);
+            match event {
+                Event::State(id, StepState::AlreadyDone(seen)) if id.kind == "verify.final" => lines.push(seen),
+                Event::Task(text) => lines.push(text),
+                _ => {}
             }
         }
         lines.extend(notes.failures);

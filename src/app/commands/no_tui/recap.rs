@@ -19,6 +19,7 @@ pub(super) struct Recap {
     is_simulated: bool,
     started: Vec<StepId>,
     results: Vec<String>,
+    tasks: Vec<String>,
 }
 
 impl Recap {
@@ -32,6 +33,7 @@ impl Recap {
             is_simulated,
             started: Vec::new(),
             results: Vec::new(),
+            tasks: Vec::new(),
         }
     }
 
@@ -41,6 +43,7 @@ impl Recap {
             Event::State(step, StepState::Running) => self.started.push(step.clone()),
             Event::State(step, StepState::AlreadyDone(seen)) if tells_result(step) => self.results.push(seen.clone()),
             Event::Verified(step, results) if tells_result(step) => self.results.extend_from_slice(results),
+            Event::Task(text) => self.tasks.push(text.clone()),
             _ => {}
         }
     }
@@ -50,13 +53,14 @@ impl Recap {
     }
 
     pub fn lines(&self, outcome: Outcome) -> Vec<String> {
+        let as_next = |text: &String| format!("[next] {text}");
         // A part of another command leaves the conclusion to that command.
         if !(self.has_started() || self.concludes) || self.task.goal.profile().listing == Listing::Never {
-            return Vec::new();
+            return self.tasks.iter().map(as_next).collect();
         }
         let results = self.results.iter().filter(|_| outcome == Outcome::Done);
         let results = results.flat_map(|text| text.split("; ")).map(|text| format!("[result] {text}"));
-        results.chain(self.next_steps(outcome).iter().map(|text| format!("[next] {text}"))).collect()
+        results.chain(self.tasks.iter().chain(&self.next_steps(outcome)).map(as_next)).collect()
     }
 
     fn next_steps(&self, outcome: Outcome) -> Vec<String> {

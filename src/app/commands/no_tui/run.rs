@@ -122,6 +122,7 @@ pub struct Ran {
 
 /// Runs a task that nothing blocks.
 pub async fn execute(hosts: &Hosts, task: &Task, prepared: &Prepared, flags: Flags, console: &Console) -> Ran {
+    hosts.begin_run(prepared);
     let operator = ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval };
     let (events, arriving) = mpsc::unbounded_channel();
     let stop = console.stop.get_or_init(Arc::default).clone();

@@ -169,13 +169,9 @@ fn protections_that_a_reboot_would_turn_on_are_reported_on_existing_masters() {
 fn a_new_master_without_the_protection_of_the_others_is_a_warning() {
     let mut base = Base::healthy();
     for master in ["master01", "master02", "master03"] {
-        base.facts(master).ufw = "active".into();
-        base.facts(master).packet_filter = Some("nftables".into());
+        base.facts(master).selinux = "Enforcing".into();
     }
-    base.facts("master05").ufw = "active".into();
-    base.facts("master04").packet_filter = Some("nftables".into());
-    base.assert_found(Warn, "lacks ufw, which all existing masters have enabled", "firewall: keep");
-    base.assert_found(Warn, "lacks nftables.service", "firewall: keep");
+    base.assert_found(Warn, "lacks SELinux, which all existing masters have enabled", "firewall: keep");
     base.cluster.firewall = FirewallChoice::Disable;
     base.assert_quiet();
 }

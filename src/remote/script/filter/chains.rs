@@ -1,0 +1,188 @@
+//! Reads the chains of iptables and nftables that incoming packets pass.
+
+use super::{Entry, Tool};
+
+/// Marks of the rules that other programs put directly into a built-in chain. Their own chains are recognized by name.
+const MAINTAINED: [&str; 11] = [
+    "\"cali:",
+    "\"cilium:",
+    "Weave Net",
+    "kube-router",
+    "NodeLocal DNS",
+    "match-set f2b-",
+    "match-set fail2ban-",
+    "match-set keepalived",
+    "match-set crowdsec",
+    "match-set sshguard",
+    "@addr-set-",
+];
+
+/// How the names of those chains begin.
+const MAINTAINED_CHAINS: [&str; 23] = [
+    "KUBE-",
+    "cali-",
+    "CILIUM",
+    "FLANNEL",
+    "WEAVE",
+    "ANTREA",
+    "OVN",
+    "CNI-",
+    "DOCKER",
+    "NETAVARK",
+    "LIBVIRT",
+    "f2b-",
+    "fail2ban-",
+    "CROWDSEC",
+    "sshguard",
+    "ts-",
+    "ufw-",
+    "ufw6-",
+    "INPUT_ZONES",
+    "INPUT_POLICIES",
+    "PREROUTING_ZONES",
+    "PREROUTING_POLICIES",
+    "kube-vip",
+];
+
+/// The rules that firewalld puts into INPUT if it uses iptables.
+const OF_FIREWALLD: [&str; 4] = [
+    "-A INPUT -m conntrack --ctstate RELATED,ESTABLISHED",
+    "-A INPUT -i lo ",
+    "-A INPUT -m conntrack --ctstate INVALID",
+    "-A INPUT -j REJECT",
+];
+
+struct Chain {
+    table: String,
+    name: String,
+    /// Whether the kernel passes incoming packets to it.
+    is_hooked: bool,
+    /// The line that makes it drop what no rule accepts.
+    policy: Option<String>,
+    rules: Vec<String>,
+}
+
+/// The words of a rule, without comments and other quoted text.
+fn words(rule: &str) -> Vec<&str> {
+    let unquoted = rule.split('"').step_by(2);
+    unquoted.flat_map(|part| part.split([' ', ',', ';'])).filter(|word| !word.is_empty()).collect()
+}
+
+/// The verdicts and chains to which a rule passes packets.
+fn targets(rule: &str) -> Vec<&str> {
+    let words = words(rule);
+    let jumps = words.windows(2).filter(|pair| matches!(pair[0], "-j" | "-g" | "jump" | "goto")).map(|pair| pair[1]);
+    jumps.chain(words.iter().copied().filter(|word| matches!(*word, "accept" | "return" | "drop" | "reject"))).collect()
+}
+
+fn is_maintained(rule: &str) -> bool {
+    MAINTAINED.iter().any(|mark| rule.contains(mark))
+        || targets(rule).iter().any(|target| MAINTAINED_CHAINS.iter().any(|start| target.starts_with(start)))
+}
+
+/// A chain, and all chains to which it jumps.
+fn reached<'a>(chains: &'a [Chain], first: &'a Chain) -> Vec<&'a Chain> {
+    let mut all = vec![first];
+    let mut next = 0;
+    while let Some(&chain) = all.get(next) {
+        for target in chain.rules.iter().flat_map(|rule| targets(rule)) {
+            if all.iter().all(|known| known.name != target) {
+                all.extend(chains.iter().find(|other| other.table == first.table && other.name == target));
+            }
+        }
+        next += 1;
+    }
+    all
+}
+
+/// Whether a rule leads to one of these verdicts, directly or through other chains.
+fn leads_to(chains: &[Chain], table: &str, rule: &str, verdicts: &[&str]) -> bool {
+    let has_verdict =
+        |rule: &str| targets(rule).iter().any(|target| verdicts.contains(&target.to_lowercase().as_str()));
+    let own = targets(rule);
+    let next = chains.iter().filter(|chain| chain.table == table && own.contains(&chain.name.as_str()));
+    has_verdict(rule)
+        || next.flat_map(|chain| reached(chains, chain)).flat_map(|chain| &chain.rules).any(|rule| has_verdict(rule))
+}
+
+fn entries(tool: Tool, mut chains: Vec<Chain>) -> Vec<Entry> {
+    for chain in &mut chains {
+        chain.rules.retain(|rule| !is_maintained(rule));
+    }
+    let mut all = Vec::new();
+    for chain in chains.iter().filter(|chain| chain.is_hooked).flat_map(|chain| reached(&chains, chain)) {
+        let entry = |name: &str, text: &String, denies| Entry {
+            tool,
+            table: chain.table.clone(),
+            chain: name.into(),
+            text: text.clone(),
+            denies,
+        };
+        for rule in &chain.rules {
+            let denies = leads_to(&chains, &chain.table, rule, &["drop", "reject"]);
+            if denies || leads_to(&chains, &chain.table, rule, &["accept", "return"]) {
+                all.push(entry(&chain.name, rule, denies));
+            }
+        }
+        all.extend(chain.policy.iter().map(|policy| entry("", policy, true)));
+    }
+    all
+}
+
+/// Parses the output of `iptables-save`.
+pub(super) fn of_iptables(tool: Tool, lines: &[String]) -> Vec<Entry> {
+    let mut chains: Vec<Chain> = Vec::new();
+    let mut table = "";
+    for line in lines {
+        match words(line)[..] {
+            [first] if first.starts_with('*') => table = &first[1..],
+            [first, policy, _] if first.starts_with(':') => {
+                let name = &first[1..];
+                let is_hooked = matches!(name, "INPUT" | "PREROUTING");
+                let policy = (policy == "DROP").then(|| format!("-P {name} DROP"));
+                chains.push(Chain { table: table.into(), name: name.into(), is_hooked, policy, rules: Vec::new() });
+            }
+            ["-A", name, ..] => {
+                if let Some(chain) = chains.iter_mut().rfind(|chain| chain.table == table && chain.name == name) {
+                    chain.rules.push(line.clone());
+                }
+            }
+            _ => {}
+        }
+    }
+    // The settings of ufw and firewalld are compared in their own terms.
+    for chain in &mut chains {
+        if chain.rules.iter().any(|rule| rule.contains(" -j ufw-") || rule.contains(" -j ufw6-")) {
+            chain.policy = None;
+        }
+        if chain.rules.iter().any(|rule| rule.contains(" -j INPUT_ZONES")) {
+            chain.rules.retain(|rule| !OF_FIREWALLD.iter().any(|start| rule.starts_with(start)));
+        }
+    }
+    entries(tool, chains)
+}
+
+/// Parses the output of `nft list table`.
+pub(super) fn of_nft(lines: &[String]) -> Vec<Entry> {
+    let mut chains: Vec<Chain> = Vec::new();
+    let mut table = String::new();
+    let mut is_in_chain = false;
+    for line in lines {
+        match (&words(line)[..], chains.last_mut().filter(|_| is_in_chain)) {
+            (["table", family, name, "{", ..], _) => table = format!("{family} {name}"),
+            (["chain", name, "{", ..], _) => {
+                let name = (*name).to_owned();
+                chains.push(Chain { table: table.clone(), name, is_hooked: false, policy: None, rules: Vec::new() });
+                is_in_chain = true;
+            }
+            (["}"], _) => is_in_chain = false,
+            (["type", kind, "hook", hook, rest @ ..], Some(chain)) => {
+                chain.is_hooked = *kind == "filter" && matches!(*hook, "input" | "prerouting" | "ingress");
+                chain.policy = rest.ends_with(&["drop"]).then(|| format!("hook {hook} policy drop"));
+            }
+            (_, Some(chain)) => chain.rules.push(line.clone()),
+            (_, None) => {}
+        }
+    }
+    entries(Tool::Nft, chains)
+}
