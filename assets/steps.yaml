@@ -5921,7 +5921,7 @@ change.objects:
     title: Update ConfigMaps and Secrets
     what: >-
       Updates outdated CAs, certificates and addresses in the ConfigMaps and Secrets of kubeadm, kube-proxy and Calico.
-      If the service account key has changed, it replaces the tokens stored in Secrets. Deletes kubeadm-certs and
+      The last round of a rotation replaces the tokens in Secrets, and deletes the bootstrap tokens. Deletes kubeadm-certs and
       extension-apiserver-authentication if the change makes them obsolete; the apiservers recreate the latter.
     why: >-
       Pods and joining nodes get their CAs and addresses from these objects, so the objects must match the files on the
@@ -5938,7 +5938,7 @@ change.objects:
     interrupts: token 的副本（仅限密钥轮换）
     title: 更新 ConfigMap 和 Secret
     what: >-
-      更新 kubeadm、kube-proxy 和 Calico 的 ConfigMap 与 Secret 中过时的 CA、证书和地址。如果 service account 密钥已变更，还会替换 Secret 中保存的 token。kubeadm-certs 和 extension-apiserver-authentication 因变更而过时的，会被删除；后者由 apiserver 重新创建。
+      更新 kubeadm、kube-proxy 和 Calico 的 ConfigMap 与 Secret 中过时的 CA、证书和地址。轮换的最后一轮还会替换 Secret 中保存的 token，并删除 bootstrap token。kubeadm-certs 和 extension-apiserver-authentication 因变更而过时的，会被删除；后者由 apiserver 重新创建。
     why: >-
       Pod 和新加入的节点从这些对象获取 CA 和地址，因此对象必须与主机上的文件一致。签名密钥变更时，Kubernetes 不会自动替换已保存的 token。token 被替换后，其副本立即失效，集群外的副本也不例外。
     runbook: >-
@@ -5975,13 +5975,13 @@ change.pods:
     interrupts: pods of the affected workloads
     title: Restart the affected workloads
     what: >-
-      Restarts the workloads that may still use an old CA, token or address, as their update strategies allow. This
-      covers Deployments, DaemonSets and StatefulSets in the system namespaces. After a change of CAs or keys, it can
-      also cover applications with their own service account, unless you used --skip-apps.
+      Records which containers may still use an old CA, token or address, and starts a rolling restart of the workloads
+      that can lose a pod without an outage. Applications restart only in a rotation, or after the CA has expired.
+      Single replicas, pods with local data and CSI node plugins restart only if you have selected them.
     why: >-
       Many programs read the CA, their token and the API address only at startup. A CA rotation waits until the
-      workloads that were Ready are Ready again. Other changes can follow an outage, so they wait up to two minutes and
-      then list the workloads that are not Ready.
+      workloads that were Ready are Ready again. Any other rolling update is listed if it makes no progress for two
+      minutes.
     runbook: >-
       The runbook has no such step. By hand, you would run `kubectl rollout restart` for each workload.
     verify: The workloads have restarted, or the unfinished ones are listed.
@@ -5993,9 +5993,9 @@ change.pods:
     interrupts: 受影响工作负载的 Pod
     title: 重启受影响的工作负载
     what: >-
-      按各自的更新策略，重启可能仍在使用旧 CA、token 或地址的工作负载。范围是系统命名空间中的 Deployment、DaemonSet 和 StatefulSet。变更 CA 或密钥后，还可能包括使用专用 service account 的应用，除非指定了 --skip-apps。
+      记录可能仍在使用旧 CA、token 或地址的容器，并滚动重启少一个 Pod 也不会中断服务的工作负载。只有轮换 CA 或 CA 已过期时才重启应用。单副本、带本地数据的 Pod 和 CSI 节点插件只在你指定后才重启。
     why: >-
-      许多程序只在启动时读取 CA、token 和 API 地址。轮换 CA 时，会等待原本 Ready 的工作负载全部恢复 Ready。其他变更可能发生在故障之后，因此最多等待两分钟，然后列出未 Ready 的工作负载。
+      许多程序只在启动时读取 CA、token 和 API 地址。轮换 CA 时，会等待原本 Ready 的工作负载全部恢复 Ready。其他滚动更新如果两分钟内没有进展，则只会被列出。
     runbook: >-
       手册没有这一步。手动操作时，需要对每个工作负载执行 `kubectl rollout restart`。
     verify: 工作负载已重启，或已列出未完成的工作负载。

@@ -3,6 +3,7 @@ layout: static-pods
 etcd: 3.6.15
 keys: 400
 cas_last: 440
+applications: true
 cluster:
   cluster: practice-ca-expiring
   masters:

@@ -76,7 +76,7 @@ impl FetchAdminConfig {
     }
 }
 
-fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
+pub(crate) fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
     let dir = path.parent().unwrap_or(path);
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
     let mut new = tempfile::NamedTempFile::new_in(dir)?;

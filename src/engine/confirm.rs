@@ -32,7 +32,7 @@ impl Confirmed {
         (risk <= approved).then(|| Self::new(step, "--auto-approve"))
     }
 
-    /// Approves a step at the screen. For a quorum change, `typed` must match [`ConfirmRequest::type_this`].
+    /// Approves a step at the screen. `typed` must match [`ConfirmRequest::type_this`], if that is set.
     pub fn by_operator(request: &ConfirmRequest, typed: &str) -> Option<Self> {
         let right = request.type_this.as_ref().is_none_or(|word| typed == word);
         right.then(|| Self::new(&request.step, "operator"))
@@ -91,7 +91,7 @@ pub struct ConfirmRequest {
     pub step: StepId,
     pub title: String,
     pub risk: Risk,
-    /// Word to type for a quorum change: the host name, or the kind of a step without a host.
+    /// Word to type for a quorum change, or for a step whose plan has one.
     pub type_this: Option<String>,
     pub plan: Arc<PlanView>,
     /// Later steps that each approval covers. Their risk can be higher than `risk`, but none changes quorum.

@@ -308,7 +308,7 @@ pub struct PlanView {
     pub expected: Duration,
     /// A question that the operator must be able to answer with yes. A warning has the reason.
     pub condition: Option<String>,
-    /// What the operator types for a quorum change that has no single host.
+    /// What the operator types to approve a step that has no single host. A quorum change always needs a word.
     pub word: Option<String>,
     /// Warnings and remarks, one per line.
     pub notes: Vec<String>,

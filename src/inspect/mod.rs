@@ -47,6 +47,7 @@ mod roles;
 mod strays;
 mod superseded;
 pub mod transition;
+pub mod workloads;
 
 pub use check::{Checked, check, check_with};
 pub use clocks::ClockUse;

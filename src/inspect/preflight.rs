@@ -21,7 +21,7 @@ use super::{
     parity::{self, Parity},
     pending_requests, prerequisites, side_by_side,
 };
-use super::{function, integrity, needs, superseded};
+use super::{function, integrity, needs, superseded, workloads};
 use crate::{
     cluster::{Cluster, HostName, Role},
     remote::{
@@ -104,13 +104,15 @@ pub async fn preflight(
     Box::pin(integrity::add_damage(&mut observed, cluster, remote)).await;
     let api = last.as_ref().filter(|_| observed.nodes.is_ok());
     let tests = OptionFuture::from(api.map(|api| Box::pin(function::check(cluster, remote, &observed, api))));
-    let (tested, needs) = tokio::join!(tests, Box::pin(needs::read_all(&observed, cluster, remote)));
+    let record = observed.transitions();
+    let old_ca = OptionFuture::from(api.map(|api| Box::pin(workloads::old_ca_warning(api, &record))));
+    let (tested, old_ca, needs) = tokio::join!(tests, old_ca, Box::pin(needs::read_all(&observed, cluster, remote)));
     needs::add_to(&mut observed, needs);
     observed.findings = findings(cluster, &observed, now);
     function::add_findings(&mut observed.findings, tested.unwrap_or_default());
     let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);
 
-    observed.findings.splice(at..at, pending);
+    observed.findings.splice(at..at, pending.into_iter().chain(old_ca.flatten()));
     let blockers = Box::pin(leaving::check(cluster, remote, &observed)).await;
     let at = observed.findings.partition_point(|finding| finding.severity == Severity::Block);
     observed.findings.splice(at..at, blockers);

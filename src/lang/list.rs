@@ -8,3 +8,13 @@ pub fn listed<T: ToString>(all: impl IntoIterator<Item = T>) -> String {
         _ => all.concat(),
     }
 }
+
+/// The first names of a list that can be long.
+pub fn some_of(all: &[impl ToString]) -> String {
+    const SHOWN: usize = 20;
+    let names = all.iter().take(SHOWN).map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    match all.len().saturating_sub(SHOWN) {
+        0 => names,
+        more => tr!("{names} and {more} more", names, more),
+    }
+}

@@ -36,7 +36,7 @@ pub use both::Words;
 pub use choice::from_locale;
 pub use closest::closest;
 pub use hidden::is_hidden;
-pub use list::listed;
+pub use list::{listed, some_of};
 pub use placeholders::fill;
 pub use translate::{CHINESE, Lang, choose, current, lookup, plural, words};
 pub use wrap::wrap_options;

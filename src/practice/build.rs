@@ -78,6 +78,9 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     if let Some(address) = scenario.api_address {
         kube::endpoint::set_in_api(&mut world, address);
     }
+    if scenario.applications {
+        kube::applications::install(&mut world);
+    }
     save_snapshots(&mut world, scenario);
     // Members that cannot connect now, for example with expired certificates, received the objects earlier.
     world.etcd.clusters.values_mut().for_each(|etcd| etcd.behind.clear());

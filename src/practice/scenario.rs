@@ -78,6 +78,9 @@ pub struct Scenario {
     /// Hosts of the cluster file that are not part of the cluster yet.
     #[serde(default)]
     pub new: Vec<String>,
+    /// Whether the cluster runs the applications of `applications.yaml`.
+    #[serde(default)]
+    pub applications: bool,
     /// keepalived and haproxy on the masters.
     pub virtual_ip: Option<VirtualIp>,
     /// With the layout `static-pods`: the address that all nodes use for the API, in place of a name for all masters.

@@ -53,7 +53,7 @@ pub use refresh::Refresh;
 pub use renew::Renew;
 pub use repair::Repair;
 pub use restore::Restore;
-pub use rotate::{Rotate, RoundChoice};
+pub use rotate::{Rotate, RoundChoice, WorkloadChoice};
 pub use run::{Prepared, Task, Workplace, operator_name, prepare};
 pub use run_logs::{RoutineLogs, RunLogDir, RunLogs};
 pub use sans::Sans;

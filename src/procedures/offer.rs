@@ -67,6 +67,11 @@ pub enum Form {
     Sans {
         is_removal: bool,
     },
+    /// Workloads, for a round of a rotation.
+    Workloads {
+        round: super::RoundChoice,
+        choice: super::WorkloadChoice,
+    },
     Endpoint {
         edit: Edit,
         /// Whether [`Self::NewMasters`] follows.
@@ -133,6 +138,7 @@ impl Form {
                 .map(|new| Next::edited(Edit { add: new.add, ..edit.clone() }))
                 .ok_or_else(|| tr!("Enter a short name and an IP address, such as: master04 10.0.0.14")),
             Self::Sans { is_removal } => super::Sans::typed(typed, *is_removal).map(Next::plan),
+            Self::Workloads { round, choice } => super::Rotate::typed(*round, *choice, typed).map(Next::plan),
             Self::Endpoint { edit, is_replacement } => edit
                 .with_endpoint(typed)
                 .map(if *is_replacement { Next::new_masters } else { Next::edited })

@@ -5,7 +5,7 @@ use futures::future::BoxFuture;
 use super::{
     Examination, Procedure, Profile, Workplace,
     history::{History, Runs},
-    offer::{Next, Offer, Situation, Verdict, Way},
+    offer::{Form, Next, Offer, Situation, Verdict, Way},
     transition::{self, context, examined},
 };
 use crate::{
@@ -18,7 +18,7 @@ use crate::{
     },
     steps::{
         Ctx,
-        ca::rotation::{self, Options},
+        ca::rotation::{self, Options, Turn},
         transition::Transition,
     },
 };
@@ -34,6 +34,13 @@ pub enum RoundChoice {
     Drop,
     /// Roll back the most recent round
     Back,
+}
+
+/// What the operator decides for the workloads that banister leaves alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WorkloadChoice {
+    Restart,
+    AcceptOldCa,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -73,6 +80,19 @@ impl Rotate {
         Self { round: Some(round), ..Self::default() }
     }
 
+    /// One round, with a choice for the workloads that the operator has typed.
+    pub(super) fn typed(round: RoundChoice, choice: WorkloadChoice, text: &str) -> Result<Self, String> {
+        let names = text.trim().split(',').map(str::trim);
+        let mut rotate = Self::one(round);
+        match choice {
+            WorkloadChoice::Restart => rotate.options.restart = names.map(str::parse).collect::<Result<_, _>>()?,
+            WorkloadChoice::AcceptOldCa => {
+                rotate.options.accept_old_ca = names.map(str::parse).collect::<Result<_, _>>()?
+            }
+        }
+        Ok(rotate)
+    }
+
     /// The round with which the command ends. `None` for `back`, which always runs one.
     fn last_round(&self) -> Option<Round> {
         match self.round {
@@ -98,9 +118,10 @@ impl Rotate {
 
     async fn plan(&self, cx: &Ctx, record: &Record) -> Result<Transition, ActionError> {
         let command = format!("banister ca rotate {}", cx.cluster.argument());
+        let turn = Turn { is_first: self.done.is_empty(), runs_all: self.round.is_none() };
         let open = record.open_rotation();
         if open.is_none() && matches!(self.round, None | Some(RoundChoice::Trust)) {
-            return Box::pin(rotation::begin(cx, &self.options)).await;
+            return Box::pin(rotation::begin(cx, &self.options, turn)).await;
         }
         if self.round == Some(RoundChoice::Back)
             && open.is_none()
@@ -135,7 +156,7 @@ impl Rotate {
             let what = tr!("the rotation in progress is for {keys}", keys = Purpose::flag(&rotation.purposes()));
             return Err(refused(what, tr!("Leave out --only to continue it, then start another rotation.")));
         }
-        let transition = Box::pin(rotation::proceed(cx, rotation.clone(), round, &self.options)).await?;
+        let transition = Box::pin(rotation::proceed(cx, rotation.clone(), round, &self.options, turn)).await?;
         match transition.files.first() {
             Some(file) if self.done.iter().filter(|done| Some(**done) == planned(&transition)).count() > 1 => {
                 Err(refused(
@@ -147,25 +168,13 @@ impl Rotate {
         }
     }
 
-    /// Without a pause, the operator has no chance to restart what banister leaves alone.
-    fn check_pauses(&self, mut transition: Transition) -> Result<Transition, ActionError> {
+    fn with_warning(&self, mut transition: Transition) -> Transition {
         if self.round.is_none() && planned(&transition) < Some(Round::Drop) {
             transition.warnings.push(tr!(
                 "the remaining rounds follow without a pause, and then all old kubeconfigs and tokens stop working"
             ));
         }
-        if self.round.is_some() || transition.unrestarted.is_empty() {
-            return Ok(transition);
-        }
-        Err(ActionError::Blocked(vec![Finding::block(
-            None,
-            tr!(
-                "banister does not restart these clients of the API: {names}",
-                names = crate::lang::listed(&transition.unrestarted)
-            ),
-            trs!("They could lose their access when the old keys are dropped."),
-            trs!("Run one round at a time with --round, and restart them after each round."),
-        )]))
+        transition
     }
 
     fn ways(record: &Record) -> Vec<Way> {
@@ -197,7 +206,21 @@ impl Rotate {
             }
             _ => way(trs!("Round 3: drop"), trs!("old kubeconfigs stop working"), Self::one(RoundChoice::Drop)),
         };
-        vec![forward, back]
+        if is_unfinished {
+            return vec![forward, back];
+        }
+        let round = if rotation.round == Round::Trust { RoundChoice::Switch } else { RoundChoice::Drop };
+        let ask = |title, note: &str, choice| Way {
+            title,
+            note: note.into(),
+            next: Next::Ask { form: Form::Workloads { round, choice }, proposal: String::new() },
+        };
+        vec![
+            forward,
+            back,
+            ask(trs!("Next round, with more restarts"), trs!("can delete local data"), WorkloadChoice::Restart),
+            ask(trs!("Next round, despite old pods"), trs!("they can lose the API"), WorkloadChoice::AcceptOldCa),
+        ]
     }
 }
 
@@ -216,7 +239,7 @@ impl Procedure for Rotate {
             let Some(cx) = context(checked, workplace, |finding| blocks(finding, &record)) else {
                 return Examination::default();
             };
-            let transition = self.plan(&cx, &record).await.and_then(|transition| self.check_pauses(transition));
+            let transition = self.plan(&cx, &record).await.map(|transition| self.with_warning(transition));
             let round = transition.as_ref().ok().and_then(planned).filter(|round| Some(*round) < self.last_round());
             let then = round.map(|round| Self { done: [&self.done[..], &[round]].concat(), ..self.clone() }.into());
             Examination { then, ..examined(checked, transition, |transition| transition) }
@@ -260,16 +283,15 @@ impl Procedure for Rotate {
                 command
             )],
             Some(Round::Switch) => vec![tr!(
-                "Give new certificates and tokens to the clients outside the cluster, then run `{command} drop`.",
+                "Give new certificates to the clients outside the cluster, then run `{command} drop`.",
                 command
             )],
             Some(_) => vec![
+                tr!("Clients outside the cluster that use a token from a Secret need the new token now."),
                 tr!(
                     "Replace the CAs and keys in the installer's directory, or its next run can bring the old ones back."
                 ),
-                tr!(
-                    "After a leak, also review role bindings, bootstrap tokens and Secrets: new keys do not change them."
-                ),
+                tr!("After a leak, also review role bindings and Secrets: new keys do not change them."),
                 tr!("Take a new backup now: existing backups predate this change."),
             ],
             None => Vec::new(),

@@ -83,7 +83,8 @@ pub(super) fn examined<D: Decision + 'static>(
     let transition = main(&decision);
     let findings = &mut Arc::make_mut(&mut checked.observed).findings;
     // They recommend the command that is running.
-    findings.retain(|finding| !matches!(finding.code, Code::TransitionUnfinished | Code::CaRotation));
+    findings
+        .retain(|finding| !matches!(finding.code, Code::TransitionUnfinished | Code::CaRotation | Code::WorkloadOldCa));
     let remarks = transition.warnings.iter().chain(&transition.leftovers);
     findings.splice(
         0..0,

@@ -12,7 +12,7 @@ pub use crate::{
     engine::{About, CertEdit, Edit, EtcdNeed, Plan, Previous, Probe, Risk, plan::CertChange},
     formats::secrets::Masking,
     inspect::Finding,
-    lang::listed,
+    lang::{listed, some_of},
     remote::{Content, Do, FileKind, FileState},
 };
 

@@ -211,6 +211,14 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
             },
             Field::Form(Form::Sans { is_removal: false }) => tr!("Names or addresses to add:"),
             Field::Form(Form::Sans { is_removal: true }) => tr!("Names or addresses to remove:"),
+            Field::Form(Form::Workloads { choice, .. }) => match choice {
+                crate::procedures::WorkloadChoice::Restart => {
+                    tr!("Workloads to restart, as NAMESPACE/NAME, NAMESPACE/NAME:")
+                }
+                crate::procedures::WorkloadChoice::AcceptOldCa => {
+                    tr!("Workloads that keep the old CA, as NAMESPACE/NAME, or all:")
+                }
+            },
             Field::Form(Form::Endpoint { .. }) => tr!("New endpoint, as NAME:PORT or ADDRESS:PORT:"),
             Field::Name(word) => tr!("Type {word} to approve:", word),
             Field::Quit => tr!("To quit with an unknown result, type {word}:", word = LEAVE),

@@ -25,6 +25,7 @@ use banister::{
     practice::{
         Options, Practice, Scenario, build,
         files::{Kind, sha256},
+        kube::applications,
         world::World,
     },
     procedures::{self, Examination, Goal, Masters, Prepared, Renew, RunLogs, Task, Undo, Workplace},
@@ -165,8 +166,10 @@ impl TestCluster {
         Self::of(&Scenario::find(scenario).unwrap(), SPEED)
     }
 
+    /// It runs the applications, whatever the scenario says.
     pub fn of(scenario: &Scenario, speed: u32) -> Self {
-        let practice = build(scenario, Options { speed, ..Options::default() }).unwrap();
+        let scenario = Scenario { applications: true, ..scenario.clone() };
+        let practice = build(&scenario, Options { speed, ..Options::default() }).unwrap();
         Self::at(practice)
     }
 
@@ -303,7 +306,13 @@ impl TestCluster {
         while let Some(event) = arriving.recv().await {
             all.push(event);
         }
+        self.assert_applications_survive();
         Ran { outcome, why, events: all }
+    }
+
+    #[track_caller]
+    pub fn assert_applications_survive(&self) {
+        assert_eq!(self.practice.with(|world| applications::harm(world)), [""; 0]);
     }
 
     pub fn engine(&self, prepared: &Prepared, choice: Choice, events: mpsc::UnboundedSender<Event>) -> Engine {

@@ -134,6 +134,8 @@
 "Give the CAs a later expiry with the same keys, even if they have already expired": "延长 CA 有效期，密钥不变；已过期的也可延期"
 "Number of days from now until the CAs expire": "CA 从现在起的有效天数"
 "Restart pods only in system namespaces, and list the applications to restart": "只重启系统命名空间中的 Pod，并列出需要重启的应用"
+"Also restart these workloads, even if that interrupts them or deletes their local data": "同时重启这些工作负载，即使会中断服务或删除其本地数据"
+"Continue although these workloads, or `all`, have not restarted since the new CAs were published": "即使这些工作负载（或 `all`）在新 CA 发布后尚未重启，也继续执行"
 "Replace the CAs and the service account key in three rounds": "分三轮更换 CA 和 service account 密钥"
 "Run only this round [default: all remaining rounds]": "只执行这一轮 [默认：剩余的所有轮次]"
 "Replace only these keys": "只更换这些密钥"

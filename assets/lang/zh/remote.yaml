@@ -279,6 +279,7 @@
 "the server closed the connection during {during}; check its log": "服务端关闭了连接（{during}）；检查它的日志"
 "{during} did not finish within {seconds} s; the server accepts connections but does not respond: check its log and load": "“{during}”没有在 {seconds} 秒内完成；服务端接受连接但无响应：检查它的日志和负载"
 "HTTP: {why}": "HTTP：{why}"
+"the response is larger than {limit}": "响应超过 {limit}"
 "the TLS handshake": "TLS 握手"
 "the response is not TLS": "响应不是 TLS 协议"
 "bad certificate (wrong CA, expired, or wrong address)": "bad certificate（CA 不正确、已过期或地址不正确）"

@@ -599,4 +599,6 @@
 "The drill is not solved yet. Press q again to abandon it.": "演练尚未完成。再按一次 q 即放弃。"
 "Press Esc to return to the prompt, and confirm there.": "按 Esc 返回确认界面后再确认。"
 "Names or addresses to add:": "要添加的名称或地址："
+"Workloads to restart, as NAMESPACE/NAME, NAMESPACE/NAME:": "要重启的工作负载（命名空间/名称，以英文逗号分隔）："
+"Workloads that keep the old CA, as NAMESPACE/NAME, or all:": "保留旧 CA 的工作负载（命名空间/名称，或 all）："
 "Names or addresses to remove:": "要移除的名称或地址："

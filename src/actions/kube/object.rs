@@ -1,6 +1,6 @@
 //! Changes objects of any kind without showing their data, which can be secret.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::kubectl::shown;
 use crate::{
@@ -8,44 +8,43 @@ use crate::{
     guard::Impact,
     remote::{
         SecretBytes, clean,
-        kube::{ApiAt, KubeError, bytes, encoded},
+        kube::{ApiAt, KubeError, Object, bytes, encoded},
         short::word,
     },
 };
 
-/// The name of an object in the core group or in `apps`.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Object {
-    /// In lower case, such as `secret`.
-    pub kind: &'static str,
-    pub namespace: String,
-    pub name: String,
+fn arguments(object: &Object, verb: &str) -> String {
+    format!("-n {} {verb} {} {}", word(&object.namespace), object.kind, word(&object.name))
 }
 
-impl Object {
-    pub fn new(kind: &'static str, namespace: &str, name: &str) -> Self {
-        Self { kind, namespace: clean::line(namespace), name: clean::line(name) }
-    }
-
-    pub fn of(kind: &'static str, value: &Value) -> Self {
-        let field = |name: &str| value["metadata"][name].as_str().unwrap_or_default();
-        Self::new(kind, field("namespace"), field("name"))
-    }
-
-    pub fn path(&self) -> String {
-        let group = if ["secret", "configmap"].contains(&self.kind) { "api/v1" } else { "apis/apps/v1" };
-        format!("/{group}/namespaces/{}/{}s/{}", encoded(&self.namespace), self.kind, encoded(&self.name))
-    }
-
-    fn arguments(&self, verb: &str) -> String {
-        format!("-n {} {verb} {} {}", word(&self.namespace), self.kind, word(&self.name))
-    }
+/// Creates one of banister's own ConfigMaps, or replaces its entries.
+#[derive(Debug)]
+pub struct ApplyMap {
+    pub at: ApiAt,
+    pub title: String,
+    pub map: Object,
+    pub data: Value,
 }
 
-impl std::fmt::Display for Object {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let separator = if self.namespace.is_empty() { "" } else { "/" };
-        write!(f, "{} {}{separator}{}", self.kind, self.namespace, self.name)
+impl Action for ApplyMap {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
+    }
+
+    fn shown(&self) -> Shown {
+        shown(&self.at, self.title.clone(), [arguments(&self.map, "edit")])
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        let Object { namespace, name, .. } = &self.map;
+        let api = cx.api(&self.at).await?;
+        let metadata = json!({ "name": name, "namespace": namespace });
+        let map = bytes(&json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": self.data }));
+        match api.post(&format!("/api/v1/namespaces/{}/configmaps", encoded(namespace)), &map).await {
+            Err(error) if error.is_conflict() => drop(api.merge(&self.map.path(), &map).await?),
+            created => drop(created?),
+        }
+        Ok(())
     }
 }
 
@@ -64,7 +63,7 @@ impl Action for SetData {
     }
 
     fn shown(&self) -> Shown {
-        let command = format!("{}  # {}", self.object.arguments("edit"), clean::line(&self.entries.join(", ")));
+        let command = format!("{}  # {}", arguments(&self.object, "edit"), clean::line(&self.entries.join(", ")));
         shown(&self.at, tr!("update {what}", what = self.object), [command])
     }
 
@@ -86,7 +85,7 @@ impl Action for DeleteObject {
     }
 
     fn shown(&self) -> Shown {
-        shown(&self.at, tr!("delete {what}", what = self.object), [self.object.arguments("delete")])
+        shown(&self.at, tr!("delete {what}", what = self.object), [arguments(&self.object, "delete")])
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
@@ -110,7 +109,7 @@ impl Action for PatchAll {
 
     fn shown(&self) -> Shown {
         let patch = word(&self.patch.to_string());
-        let commands = self.objects.iter().map(|object| format!("{} -p {patch}", object.arguments("patch")));
+        let commands = self.objects.iter().map(|object| format!("{} -p {patch}", arguments(object, "patch")));
         shown(&self.at, self.title.clone(), commands)
     }
 

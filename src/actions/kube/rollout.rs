@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::kubectl::shown;
 use crate::{
     actions::{ActionError, Observer, Shown, wait::Condition},
-    remote::kube::{ApiAt, KubeLook},
+    remote::kube::{ApiAt, KubeLook, Rollout},
 };
 
 /// All pods of a DaemonSet or a Deployment have its current template, and are Ready.
@@ -29,26 +29,8 @@ impl Condition for RolledOut {
 
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
         let set = KubeLook::open(&observer.remote, &self.at).await?.get(&self.object).await?;
-        let Rollout { all, done } = Rollout::of(&set);
-        Ok(Vec::from_iter((done < all).then(|| tr!("{late} of {all} pods are not Ready yet", late = all - done, all))))
-    }
-}
-
-/// How many pods a workload should have, and how many of them have its current template and are Ready.
-pub struct Rollout {
-    pub all: u64,
-    pub done: u64,
-}
-
-impl Rollout {
-    pub fn of(set: &serde_json::Value) -> Self {
-        let count = |field: &str| set["status"][field].as_u64().unwrap_or(0);
-        let is_seen = Some(count("observedGeneration")) >= set["metadata"]["generation"].as_u64();
-        let (all, updated, ready) = match set["spec"]["replicas"].as_u64() {
-            Some(wanted) => (wanted.max(count("replicas")), "updatedReplicas", "readyReplicas"),
-            None => (count("desiredNumberScheduled"), "updatedNumberScheduled", "numberReady"),
-        };
-        let done = if is_seen { count(updated).min(count(ready)) } else { 0 };
-        Self { all, done }
+        let rollout = Rollout::of(&set);
+        let late = rollout.late();
+        Ok(Vec::from_iter((late > 0).then(|| tr!("{late} of {all} pods are not Ready yet", late, all = rollout.all))))
     }
 }

@@ -6,7 +6,10 @@ use clap::{Args, Subcommand};
 
 use super::args::{NO_SCREEN, RunArgs};
 use crate::{
-    inspect::transition::Purpose,
+    inspect::{
+        transition::Purpose,
+        workloads::{Accepted, WorkloadName},
+    },
     pki::San,
     procedures::{Extend, Goal, Rotate, RoundChoice, Sans},
     steps::ca::rotation::Options,
@@ -71,6 +74,12 @@ pub enum CaCommand {
         /// Restart pods only in system namespaces, and list the applications to restart
         #[arg(long)]
         skip_apps: bool,
+        /// Also restart these workloads, even if that interrupts them or deletes their local data
+        #[arg(long, value_name = "NAMESPACE/NAME", value_delimiter = ',')]
+        restart: Vec<WorkloadName>,
+        /// Continue although these workloads, or `all`, have not restarted since the new CAs were published
+        #[arg(long, value_name = "NAMESPACE/NAME", value_delimiter = ',')]
+        accept_old_ca: Vec<Accepted>,
     },
 }
 
@@ -95,9 +104,14 @@ impl CaCommand {
     pub(in crate::app) fn goal(&self) -> Goal {
         match *self {
             Self::Extend { days, skip_apps, .. } => Extend { days, only_system: skip_apps, ..Extend::default() }.into(),
-            Self::Rotate { round, ref only, key_lost, skip_apps, .. } => {
-                let options =
-                    Options { only: only.iter().copied().collect(), is_key_lost: key_lost, only_system: skip_apps };
+            Self::Rotate { round, ref only, key_lost, skip_apps, ref restart, ref accept_old_ca, .. } => {
+                let options = Options {
+                    only: only.iter().copied().collect(),
+                    is_key_lost: key_lost,
+                    only_system: skip_apps,
+                    restart: restart.clone(),
+                    accept_old_ca: accept_old_ca.clone(),
+                };
                 Rotate { round, options, done: Vec::new() }.into()
             }
         }

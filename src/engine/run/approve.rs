@@ -57,7 +57,7 @@ impl Engine {
                 .or_else(|| plan.word.clone())
                 .unwrap_or_else(|| id.kind.to_owned())
         };
-        let type_this = (risk == Risk::Quorum).then(word);
+        let type_this = (risk == Risk::Quorum || plan.word.is_some()).then(word);
         let changed = run.was_approved(&id);
         let (request, confirmed) = loop {
             let pace = if let Style::Prompts(pace) = self.operator.style() { pace } else { Pace::Step };

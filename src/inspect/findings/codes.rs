@@ -207,6 +207,7 @@ codes! {
     CaKeyCopies = "ca.key-copies",
     CaKeyLost = "ca.key-lost",
     CaRotation = "ca.rotation",
+    WorkloadOldCa = "workload.old-ca",
     TransitionNote = "transition.note",
     TransitionUnfinished = "transition.unfinished",
     TransitionUnreadable = "transition.unreadable",

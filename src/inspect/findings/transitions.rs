@@ -56,7 +56,7 @@ fn report_pause(view: &View<'_>, rotation: &Rotation) {
     let fix = if rotation.round == Round::Trust {
         tr!("Give the CA bundle to the clients outside the cluster, then run `{command} switch`.", command)
     } else {
-        tr!("Give new certificates and tokens to the clients outside the cluster, then run `{command} drop`.", command)
+        tr!("Give new certificates to the clients outside the cluster, then run `{command} drop`.", command)
     };
     view.on(None).fixed_by(Remedy::RotateCas).add(
         Code::CaRotation,

@@ -7,6 +7,6 @@ mod rotation;
 mod survey;
 
 pub use cas::{ClusterCa, Purpose};
-pub use record::{Due, Pending, Pods, ProcessId, Record, Runner, Wave, Work};
+pub use record::{Due, NewKeys, Pending, Pods, ProcessId, Record, Runner, Wave, Work};
 pub use rotation::{Replaced, RotatedCa, Rotation, Round, Vault};
 pub use survey::{Document, HostSurvey, Survey};

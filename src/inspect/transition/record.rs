@@ -105,16 +105,42 @@ impl ProcessId {
 /// The workloads to restart.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Pods {
-    /// The time at which the transition began, in milliseconds since the epoch. It marks the workloads that have restarted.
+    /// The time at which the transition began, in milliseconds since the epoch. It identifies its restarts.
     pub stamp: i64,
     /// Whether the clients of the API restart.
     pub api_clients: bool,
     /// Whether workloads outside of the system namespaces are left to the operator.
     pub only_system: bool,
+    /// Whether only workloads in the system namespaces hold what changes.
+    #[serde(default)]
+    pub spares_applications: bool,
+    #[serde(default)]
+    pub keys: Option<NewKeys>,
     /// The system workloads that use a ConfigMap or a Secret with one of these names restart, too.
     pub using: BTreeSet<String>,
-    /// The workloads that were not ready before. Nothing waits for them.
+    /// The workloads that were not Ready before, and so do not have to be afterward.
     pub unready: BTreeSet<String>,
+}
+
+/// The CAs or keys that a pod learns when it restarts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewKeys {
+    /// The fingerprint of one of them. It stays the same in all rounds of a rotation.
+    pub id: String,
+    /// When the old CA of an extension expires, in seconds since the epoch.
+    pub deadline: Option<i64>,
+}
+
+impl Pods {
+    /// Whether no workload is affected.
+    pub fn is_empty(&self) -> bool {
+        !self.api_clients && self.using.is_empty()
+    }
+
+    /// The value of the annotation that starts the rolling updates.
+    pub fn restarted_at(&self) -> String {
+        jiff::Timestamp::from_millisecond(self.stamp).unwrap_or_default().to_string()
+    }
 }
 
 impl Record {

@@ -77,12 +77,21 @@ impl Agent {
                 "name": self.name,
                 "namespace": NAMESPACE,
                 "uid": self.uid,
-                "ownerReferences": [{ "kind": "DaemonSet" }],
+                "ownerReferences": [{ "kind": "DaemonSet", "name": AGENT, "controller": true }],
                 "resourceVersion": self.version.to_string(),
                 "creationTimestamp": rfc3339(self.created),
                 "labels": { "controller-revision-hash": "6f9c8d5d5b", "k8s-app": AGENT, "pod-template-generation": "1" },
             },
-            "spec": { "nodeName": node, "hostNetwork": true, "containers": [{ "name": AGENT, "readinessProbe": { "periodSeconds": 10 } }] },
+            "spec": {
+                "nodeName": node, "hostNetwork": true, "serviceAccountName": AGENT,
+                "containers": [{
+                    "name": AGENT,
+                    "readinessProbe": { "periodSeconds": 10 },
+                    "envFrom": [{ "configMapRef": { "name": "calico-config" } }],
+                    "volumeMounts": [{ "mountPath": "/var/run/secrets/kubernetes.io/serviceaccount" }],
+                }],
+                "volumes": [{ "secret": { "secretName": "calico-etcd-secrets" } }],
+            },
             "status": {
                 "phase": phase,
                 "conditions": [{ "type": "Ready", "status": if ready { "True" } else { "False" } }],

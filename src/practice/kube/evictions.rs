@@ -11,12 +11,12 @@ fn stored<'a>(store: &'a Store, list: &'a str) -> impl Iterator<Item = &'a Value
     store.objects.iter().filter(move |(path, _)| is_listed(path)).map(|(_, object)| &object.value)
 }
 
-fn selects(budget: &Value, pod: &Value) -> bool {
+pub(super) fn selects(budget: &Value, pod: &Value) -> bool {
     let labels = serde_json::from_value(pod["metadata"]["labels"].clone()).unwrap_or_default();
     budget["spec"]["selector"].is_object() && Selector::read(&budget["spec"]["selector"]).matches(&labels)
 }
 
-fn is_ready(pod: &Value) -> bool {
+pub(super) fn is_ready(pod: &Value) -> bool {
     let mut conditions = pod["status"]["conditions"].as_array().into_iter().flatten();
     conditions.any(|one| one["type"] == "Ready" && one["status"] == "True")
 }
@@ -44,6 +44,16 @@ pub(super) fn budgets(store: &Store, namespace: &str) -> Vec<Value> {
         budget
     };
     stored(store, &format!("/apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets")).map(with_status).collect()
+}
+
+pub(super) fn all_budgets(store: &Store) -> Vec<Value> {
+    let paths =
+        store.objects.keys().filter_map(|path| path.strip_prefix("/apis/policy/v1/namespaces/")?.split('/').next());
+    paths
+        .collect::<std::collections::BTreeSet<_>>()
+        .into_iter()
+        .flat_map(|namespace| budgets(store, namespace))
+        .collect()
 }
 
 /// Deletes a pod, unless a budget forbids that.

@@ -5,9 +5,11 @@
 
 pub mod api;
 pub mod apiserver;
+pub mod applications;
 pub mod calico;
 mod changed_cas;
 mod complaints;
+mod controllers;
 pub mod docker;
 pub mod encryption;
 pub mod endpoint;

@@ -24,6 +24,13 @@ pub(super) struct Request<'a> {
 
 impl Request<'_> {
     pub fn answer(&mut self, parts: &[&str]) -> Result<Reply, Reply> {
+        if ["pods", "deployments", "daemonsets", "statefulsets", "poddisruptionbudgets"]
+            .iter()
+            .any(|kind| parts.contains(kind))
+        {
+            let now = self.world.clock.now();
+            super::controllers::reconcile(self.store(), now);
+        }
         match parts {
             ["api", "v1", "nodes"] if self.asked.method == "POST" => self.create_node(),
             ["api", "v1", "nodes"] => {
@@ -88,11 +95,26 @@ impl Request<'_> {
                 super::token_controller::fill_secrets(self.world, self.etcd, self.now);
                 self.list(kind, &format!("/{kind}"))
             }
+            ["apis", "apps", "v1", kind @ ("deployments" | "statefulsets")]
+            | ["apis", "rbac.authorization.k8s.io", "v1", kind @ ("rolebindings" | "clusterrolebindings")] => {
+                self.list(kind, &format!("/{kind}"))
+            }
+            ["apis", "policy", "v1", "poddisruptionbudgets"] => {
+                Ok(list("PodDisruptionBudgetList", &super::evictions::all_budgets(self.store())))
+            }
             ["apis", "certificates.k8s.io", "v1", kind @ "certificatesigningrequests"] => {
                 self.list(kind, &format!("/{}", parts.join("/")))
             }
             ["api", "v1", "namespaces", _, kind @ ("secrets" | "configmaps" | "serviceaccounts"), rest @ ..]
-            | ["apis", "apps", "v1", "namespaces", _, kind @ "daemonsets", rest @ ..] => {
+            | [
+                "apis",
+                "apps",
+                "v1",
+                "namespaces",
+                _,
+                kind @ ("daemonsets" | "deployments" | "statefulsets"),
+                rest @ ..,
+            ] => {
                 let path = format!("/{}", parts.join("/"));
                 match (rest, self.asked.method) {
                     ([], "POST") => self.create(kind, &path),
@@ -255,22 +277,27 @@ impl Request<'_> {
     fn list(&mut self, kind: &str, path: &str) -> Result<Reply, Reply> {
         let limit = parameter(self.asked.query, "limit").and_then(|l| l.parse().ok()).unwrap_or(usize::MAX);
         let field = parameter(self.asked.query, "fieldSelector").unwrap_or_default();
+        let first = parameter(self.asked.query, "continue").unwrap_or_default();
         let of_type = field.strip_prefix("type=");
         let named = field.strip_prefix("metadata.name=");
         let is_listed = |(list, name): (&str, &str)| list.ends_with(path) && named.is_none_or(|named| named == name);
         let paths = self.store().objects.keys().filter(|p| p.rsplit_once('/').is_some_and(is_listed));
         let mut items = Vec::new();
-        for path in paths.cloned().collect::<Vec<_>>() {
+        let mut page = Page::default();
+        for path in paths.filter(|path| **path >= first).cloned().collect::<Vec<_>>() {
+            if items.len() == limit {
+                page.next = Some(path);
+                break;
+            }
             let value = self.read(kind, &path)?.filter(|v| of_type.is_none_or(|t| v["type"] == t));
             items.extend(value.map(|value| self.with_status(kind, value)));
         }
-        items.truncate(limit);
-        Ok(list("List", &items))
+        Ok(page.reply("List", items))
     }
 
-    /// Adds the status to a DaemonSet.
+    /// Adds the status to the DaemonSet of Calico's agents.
     fn with_status(&mut self, kind: &str, mut value: Value) -> Value {
-        if kind == "daemonsets" {
+        if kind == "daemonsets" && value["status"].is_null() {
             let now = self.world.clock.now();
             let store = self.store();
             let ready = store.agents.values().filter(|a| a.is_ready(now)).count();

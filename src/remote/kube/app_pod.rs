@@ -37,7 +37,7 @@ pub enum Volume {
 }
 
 impl Volume {
-    fn read(volume: &Value, spec: &Value) -> Option<Self> {
+    pub fn read(volume: &Value, spec: &Value) -> Option<Self> {
         if volume["emptyDir"].is_object() || volume["ephemeral"].is_object() {
             return Some(Self::Temporary(clean::line(volume["name"].as_str()?)));
         }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{AppPod, KubeError, KubeLook, Selector, encoded};
+use super::{AppPod, KubeError, KubeLook, Labels, Selector, encoded};
 use crate::remote::clean;
 
 /// A disruption budget with the numbers that its controller has last calculated.
@@ -38,7 +38,15 @@ impl Budget {
     }
 
     pub async fn of_namespace(api: &KubeLook, namespace: &str) -> Result<Vec<Self>, KubeError> {
-        let path = |version| format!("/apis/policy/{version}/namespaces/{}/poddisruptionbudgets", encoded(namespace));
+        Self::list(api, &format!("/namespaces/{}", encoded(namespace))).await
+    }
+
+    pub async fn all(api: &KubeLook) -> Result<Vec<Self>, KubeError> {
+        Self::list(api, "").await
+    }
+
+    async fn list(api: &KubeLook, scope: &str) -> Result<Vec<Self>, KubeError> {
+        let path = |version| format!("/apis/policy/{version}{scope}/poddisruptionbudgets");
         match api.list(&path("v1"), Self::read).await {
             // Before Kubernetes 1.21, only the beta version exists, in which an empty selector matches nothing.
             Err(KubeError::Refused { status: 404, .. }) => {
@@ -49,9 +57,13 @@ impl Budget {
         }
     }
 
+    pub fn selects(&self, namespace: &str, labels: &Labels) -> bool {
+        namespace == self.namespace && self.selector.matches(labels)
+    }
+
     /// Whether the API consults it before it evicts this pod.
     pub fn covers(&self, pod: &AppPod) -> bool {
-        pod.id.namespace == self.namespace && pod.has_started() && self.selector.matches(&pod.labels)
+        pod.has_started() && self.selects(&pod.id.namespace, &pod.labels)
     }
 
     /// Whether evicting this pod needs one of the allowed disruptions.

@@ -8,9 +8,11 @@ mod client;
 mod config;
 mod error;
 mod health;
+mod name;
 mod objects;
 mod pages;
 mod placement;
+mod rollout;
 mod selector;
 #[cfg(test)]
 mod tests;
@@ -21,10 +23,12 @@ pub use client::{ApiAt, Body, KubeApi, KubeLook};
 pub use config::read_kubeconfig;
 pub use error::KubeError;
 pub use health::Health;
+pub use name::Object;
 pub use objects::{DaemonSet, LastChange, Node, Pod, Secret, Taint};
-pub(crate) use objects::{bytes, changed_at, encoded};
+pub(crate) use objects::{bytes, changed_at, encoded, list};
 pub use pages::Listing;
 pub use placement::{HOSTNAME, Placement};
+pub use rollout::Rollout;
 pub use selector::{Labels, Selector};
 
 pub use super::Route;

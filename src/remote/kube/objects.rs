@@ -286,7 +286,7 @@ pub(crate) fn bytes(value: &Value) -> SecretBytes {
     SecretBytes::new(value.to_string().into_bytes())
 }
 
-pub(super) fn list(value: &Value) -> impl Iterator<Item = &Value> {
+pub(crate) fn list(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 

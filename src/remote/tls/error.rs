@@ -36,6 +36,8 @@ pub enum TlsError {
     #[error("{}", tr!("{during} did not finish within {seconds} s; the server accepts connections but does not \
          respond: check its log and load", during, seconds))]
     Timeout { during: &'static str, seconds: u64 },
+    #[error("{}", tr!("the response is larger than {limit}", limit = crate::lang::bytes(*limit as u64)))]
+    TooLarge { limit: usize },
     /// The HTTP request or its answer is invalid.
     #[error("{}", tr!("HTTP: {why}", why))]
     Http { why: String },

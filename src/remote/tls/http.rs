@@ -1,7 +1,7 @@
 //! Small HTTPS requests, such as health checks and calls of the Kubernetes API.
 
 use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full, Limited};
+use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 pub use hyper::Method;
 use hyper::{
     Request,
@@ -103,6 +103,9 @@ where
 fn failure(error: &(dyn std::error::Error + 'static)) -> TlsError {
     if let Some(refused) = refusal(error) {
         return refused;
+    }
+    if error.is::<LengthLimitError>() {
+        return TlsError::TooLarge { limit: MAX_BODY };
     }
     match error.downcast_ref::<hyper::Error>() {
         Some(e) if e.is_incomplete_message() || e.is_canceled() || e.is_closed() => {

@@ -16,7 +16,7 @@ use crate::{
     remote::{Program, clean},
     steps::{
         prelude::*,
-        transition::{Draft, Transition, some_of},
+        transition::{Draft, Transition},
     },
 };
 
@@ -118,6 +118,7 @@ pub async fn plan(cx: &Ctx) -> Result<Relocation> {
     let record = &mut draft.transition.record;
     record.moved.values_mut().for_each(|address| *address = *moves.get(address).unwrap_or(address));
     record.moved.extend(&moves);
+    pending.pods.keys.clone_from(&record.pods.keys);
     pending.pods.using.extend(
         OF_NETWORK.map(String::from).into_iter().chain([cx.cluster.usual_layout().kube.calico.configmap.clone()]),
     );

@@ -2,21 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use super::limits;
+use super::{clients, limits};
 use crate::{
     formats::substitution::Bundle,
-    inspect::transition::{ClusterCa, Purpose, Work},
+    inspect::{
+        transition::{ClusterCa, NewKeys, Purpose, Work},
+        workloads::without_new_cas,
+    },
     pki::{BACKDATED, CertInfo, authority, day},
     steps::{
         certs::hosts::now,
         prelude::*,
-        transition::{Draft, Transition, restart::missing_voters, some_of},
+        transition::{Draft, Transition, restart::missing_voters},
     },
 };
 
 const DAY: i64 = 86_400;
 
-/// `days` counts from now. With `only_system`, no application is restarted.
+/// `days` counts from now. Applications restart only if the old CA has expired, and never with `only_system`.
 pub async fn plan(cx: &Ctx, days: u16, only_system: bool, precedes_restore: bool) -> Result<Transition> {
     let cas = limits::read_cas(cx)?;
     let mut draft = Draft::read(cx, &[]).await?;
@@ -68,8 +71,28 @@ pub async fn plan(cx: &Ctx, days: u16, only_system: bool, precedes_restore: bool
     draft.transition.undo_until = Some(former.iter().map(|old| old.not_after).min().unwrap_or(i64::MAX));
     draft.transition.result = tr!("the CAs are valid until at least {day}", day = day(first_expiry));
     let mut pending = draft.pending(Work::Extension);
-    limits::choose_pods(cx, &purposes, only_system, &mut pending.pods);
+    if pending.pods.keys.is_none() {
+        pending.pods.keys = new_keys(&draft, &former).await?;
+    }
+    let is_old_ca_valid = pending.pods.keys.as_ref().is_some_and(|keys| keys.deadline > Some(now()));
+    clients::choose_pods(cx, &purposes, only_system || is_old_ca_valid, &mut pending.pods);
     Box::pin(draft.finish(Work::Extension, pending)).await
+}
+
+/// The version of the CAs that pods have to learn. Workloads that have missed an earlier extension keep its deadline.
+async fn new_keys(draft: &Draft<'_>, former: &[CertInfo]) -> Result<Option<NewKeys>> {
+    let Transition { record, substitution, .. } = &draft.transition;
+    let earlier = record.pods.keys.as_ref().filter(|keys| keys.deadline > Some(now()));
+    if earlier.is_some()
+        && draft.cx.observed.nodes.is_ok()
+        && !without_new_cas(&draft.cx.kube().await?.1, record).await?.is_empty()
+    {
+        return Ok(earlier.cloned());
+    }
+    Ok(former.iter().min_by_key(|old| old.not_after).and_then(|old| {
+        let new = substitution.bundles.iter().flat_map(|bundle| &bundle.trusted).find(|new| new.is_same_ca(old))?;
+        Some(NewKeys { id: new.fingerprint.clone(), deadline: Some(old.not_after) })
+    }))
 }
 
 /// The Nodes of the masters that the last restore has left out. Without the API, they are assumed to exist.

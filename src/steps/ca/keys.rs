@@ -12,7 +12,7 @@ use crate::{
     steps::{
         certs::hosts::now,
         prelude::*,
-        transition::{Draft, Leaf, some_of},
+        transition::{Draft, Leaf},
     },
 };
 

@@ -1,19 +1,14 @@
 //! The reasons why a CA cannot be extended or rotated. All are found before the first change.
 
-use std::collections::BTreeSet;
-
 use crate::{
     cluster::Role,
     inspect::{
         needs::HostNeeds,
-        transition::{ClusterCa, Pods, Purpose},
+        transition::{ClusterCa, Purpose},
     },
     pki::{CertInfo, PkiError},
     remote::Program,
-    steps::{
-        prelude::*,
-        transition::{Draft, some_of},
-    },
+    steps::{prelude::*, transition::Draft},
 };
 
 pub(super) fn read_cas(cx: &Ctx) -> Result<Vec<ClusterCa>> {
@@ -137,15 +132,4 @@ trs!("The token stops working when its key is replaced, and banister does not is
 trs!("Give these kubeconfigs a client certificate instead, or start the rotation with `--only kubernetes,front-proxy,etcd`."),
 ));
     }
-}
-
-/// Adds the workloads that hold keys with these purposes.
-pub(super) fn choose_pods(cx: &Ctx, purposes: &BTreeSet<Purpose>, only_system: bool, pods: &mut Pods) {
-    let has = |purpose| purposes.contains(&purpose);
-    let concerns_applications =
-        has(Purpose::Kubernetes) || has(Purpose::ServiceAccount) || (pods.api_clients && !pods.only_system);
-    // Of the front proxy's CA, only aggregated APIs have a copy.
-    pods.api_clients |= concerns_applications || has(Purpose::FrontProxy);
-    pods.only_system = only_system || !concerns_applications;
-    pods.using.extend(has(Purpose::Etcd).then(|| cx.cluster.usual_layout().kube.calico.secret.clone()));
 }

@@ -34,7 +34,7 @@ pub async fn plan(cx: &Ctx) -> Result<Transition> {
     }
     draft.transition.substitution.bundles = bundles;
     keys::replace_leaves(&mut draft, &mut Vault::default()).await?;
-    if record.rotation.is_some() {
+    if record.rotation.as_ref().is_some_and(|rotation| !rotation.round.trusts_both()) {
         draft.transition.token_key = super::rotation::token_key(&draft).ok().map(|key| (&*key).into());
     }
     let mut transition = draft.transition;

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{keys, limits, signers};
+use super::{clients, keys, limits, signers, survivors};
 use crate::{
     formats::substitution::key_text,
     inspect::{
         needs::KeyId,
-        transition::{Pending, Purpose, Replaced, RotatedCa, Rotation, Round, Runner, Vault, Work},
+        transition::{Pending, Pods, Purpose, Replaced, RotatedCa, Rotation, Round, Runner, Vault, Work},
+        workloads::{Accepted, WorkloadName},
     },
     pki::{NewClient, authority, issue_client},
     remote::{Program, SecretBytes, tls::ClientIdentity},
@@ -29,10 +30,22 @@ pub struct Options {
     pub is_key_lost: bool,
     /// Whether the applications' pods are left to the operator.
     pub only_system: bool,
+    /// The workloads that restart although that interrupts them or deletes their data.
+    pub restart: Vec<WorkloadName>,
+    /// The workloads that may keep the old CA without blocking a round.
+    pub accept_old_ca: Vec<Accepted>,
+}
+
+/// The place of a round in its command.
+#[derive(Debug, Clone, Copy)]
+pub struct Turn {
+    pub is_first: bool,
+    /// Whether the command runs all remaining rounds without a pause.
+    pub runs_all: bool,
 }
 
 /// Plans the first round of a new rotation.
-pub async fn begin(cx: &Ctx, options: &Options) -> Result<Transition> {
+pub async fn begin(cx: &Ctx, options: &Options, turn: Turn) -> Result<Transition> {
     let mut cas = limits::read_cas(cx)?;
     let includes = |purpose: &Purpose| options.only.is_empty() || options.only.contains(purpose);
     cas.retain(|ca| ca.purposes.iter().any(includes));
@@ -76,17 +89,19 @@ pub async fn begin(cx: &Ctx, options: &Options) -> Result<Transition> {
     vault.signing_keys.extend(new_keys.iter().chain(&token_key).map(|key| key_text(key)));
     draft.keys.extend(new_keys.into_iter().map(|key| (key.public_key_fingerprint(), key)));
 
+    Box::pin(clients::check(cx, &rotation, None, options, turn)).await?;
+
     let record = &mut draft.transition.record;
     if let Some(earlier) = record.rotation.take() {
         let outcomes = earlier.cas.iter().map(|ca| ca.certs.in_order(earlier.round));
         record.retired.extend(outcomes.map(|[kept, dropped]| Replaced { old: dropped.clone(), new: kept.clone() }));
     }
     converge(&mut draft, &rotation, vault).await?;
-    finish(draft, rotation, options).await
+    finish(draft, rotation, options, turn).await
 }
 
 /// Plans the round `to` of the recorded rotation. If a host has lost the state of the last round, it plans that one again.
-pub async fn proceed(cx: &Ctx, mut rotation: Rotation, to: Round, options: &Options) -> Result<Transition> {
+pub async fn proceed(cx: &Ctx, mut rotation: Rotation, to: Round, options: &Options, turn: Turn) -> Result<Transition> {
     let mut draft = Draft::read(cx, &[]).await?;
     limits::check_nodes(&mut draft);
     draft.stop_if_blocked()?;
@@ -107,7 +122,11 @@ pub async fn proceed(cx: &Ctx, mut rotation: Rotation, to: Round, options: &Opti
                 round = rotation.round.name(),
                 place
             ));
-            return finish(draft, rotation, options).await;
+            return finish(draft, rotation, options, turn).await;
+        }
+        if let Some(warning) = Box::pin(clients::check(cx, &rotation, Some(to), options, turn)).await? {
+            draft.transition.warnings.push(warning);
+            return finish(draft, rotation, options, turn).await;
         }
     }
     if to != rotation.round {
@@ -115,7 +134,7 @@ pub async fn proceed(cx: &Ctx, mut rotation: Rotation, to: Round, options: &Opti
         rotation.round = to;
     }
     converge(&mut draft, &rotation, vault).await?;
-    finish(draft, rotation, options).await
+    finish(draft, rotation, options, turn).await
 }
 
 /// The key with which all masters sign tokens.
@@ -176,21 +195,27 @@ fn key_is_gone() -> ActionError {
     )])
 }
 
-async fn finish(mut draft: Draft<'_>, rotation: Rotation, options: &Options) -> Result<Transition> {
+async fn finish(mut draft: Draft<'_>, rotation: Rotation, options: &Options, turn: Turn) -> Result<Transition> {
     let round = rotation.round;
     let mut pending = draft.pending(Work::Rotation);
     let mut purposes = rotation.purposes();
     let changes_tokens = add_token_holders(&draft, &mut pending);
-    if !changes_tokens {
+    if !changes_tokens && round == Round::Trust {
         purposes.remove(&Purpose::ServiceAccount);
     }
-    limits::choose_pods(draft.cx, &purposes, options.only_system, &mut pending.pods);
+    clients::choose_pods(draft.cx, &purposes, options.only_system, &mut pending.pods);
+    pending.pods.keys = clients::new_keys(&rotation);
+    if round == Round::Drop {
+        let survivors = Box::pin(survivors::find(draft.cx, &rotation)).await?;
+        draft.transition.leftovers.extend(survivors);
+    }
     if !round.trusts_both() {
         draft.transition.retired_clients = retired_clients(&draft, &rotation);
     }
     let transition = &mut draft.transition;
     if let Some([signing, other]) = rotation.token_keys.as_ref().map(|keys| keys.in_order(round)) {
-        transition.token_key = (changes_tokens || round != Round::Trust).then(|| signing.clone());
+        // A token in a Secret is replaced only when the old credentials can no longer read its successor.
+        transition.token_key = (!round.trusts_both()).then(|| signing.clone());
         transition.retired_token_key = (!round.trusts_both()).then(|| other.clone());
     }
     let keys = Purpose::flag(&rotation.purposes()).replace(',', ", ");
@@ -209,9 +234,20 @@ async fn finish(mut draft: Draft<'_>, rotation: Rotation, options: &Options) -> 
     } else if round == Round::Switch && rotation.is_backward {
         transition.warnings.push(tr!("the old credentials will work again, so do not continue if they have leaked"));
     }
-    transition.pods = transition.record.pods.clone();
+    transition.pods = Pods { stamp: transition.record.pods.stamp, ..pending.pods.clone() };
+    transition.selected.clone_from(&options.restart);
+    // One restart after `switch` gives a pod both the new CA and a new token.
+    let is_deferred = round == Round::Trust && turn.runs_all && clients::has_bridge(&rotation);
+    let is_done = round == Round::Drop && !turn.is_first;
+    if is_done {
+        transition.selected.clear();
+    }
     transition.record.rotation = Some(rotation);
-    Box::pin(draft.finish(Work::Rotation, pending)).await
+    let mut transition = Box::pin(draft.finish(Work::Rotation, pending)).await?;
+    if is_deferred {
+        transition.selected.clear();
+    }
+    Ok(transition)
 }
 
 /// A kubelet requests new tokens for its pods when it starts. Returns whether this round changes the signing key.

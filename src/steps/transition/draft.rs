@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{FileChange, Transition, leftovers, objects, readers, workloads::Workload};
+use super::{FileChange, Transition, leftovers, objects, readers, workloads};
 use crate::{
     cluster::Role,
     formats::{
@@ -13,6 +13,7 @@ use crate::{
     inspect::{
         HostSeen,
         transition::{Document, HostSurvey, Pending, Survey, Work},
+        workloads::{Clients, Marks},
     },
     pki::{CertInfo, PrivateKey, sha256_hex},
     steps::{
@@ -187,22 +188,21 @@ impl<'c> Draft<'c> {
         if cx.observed.nodes.is_ok()
             && let Ok((_, api)) = cx.kube().await
         {
-            let workloads = Workload::all(&api).await?;
-            transition.unrestarted = workloads
-                .iter()
-                .filter(|one| one.is_left_behind(&pending.pods))
-                .map(|one| one.object.to_string())
-                .collect();
+            let clients = Box::pin(Clients::read(&api, &pending.pods, &transition.selected)).await?;
+            if clients.new_marks.as_ref().is_some_and(|marks| marks.count() > Marks::MOST) {
+                return fail(tr!("banister can track at most {most} containers that use the API", most = Marks::MOST));
+            }
+            transition.warnings.extend(workloads::forecast(&clients, &pending.pods, work));
             if !is_resumed {
-                pending.pods.unready =
-                    workloads.iter().filter(|one| !one.is_ready).map(|one| one.object.to_string()).collect();
+                let unready = clients.controllers.iter().filter(|one| one.rollout.late() > 0);
+                pending.pods.unready = unready.map(|one| one.object.to_string()).collect();
             }
             transition.reached.record(cx).await;
             transition.unavailable_services = unavailable_services(cx).await?;
             if transition.substitution.bundles.iter().any(|bundle| !bundle.retired.is_empty())
                 || transition.retired_token_key.is_some()
             {
-                transition.warnings.extend(leftovers::in_api(cx, &transition.substitution, &pending.pods).await);
+                transition.warnings.extend(leftovers::in_objects(cx, &api, &transition.substitution).await);
             }
         }
         transition.work = Some(work);

@@ -5,17 +5,15 @@ use std::net::IpAddr;
 use futures::future::join_all;
 use serde_json::Value;
 
-use super::{objects, workloads::Workload};
+use super::objects;
 use crate::{
-    actions::kube::Object,
     formats::{
         addresses,
         pem::{self, Block},
         substitution::Substitution,
     },
-    inspect::transition::Pods,
     pki::CertInfo,
-    remote::kube::KubeLook,
+    remote::kube::{KubeLook, Object},
     steps::prelude::*,
 };
 
@@ -38,16 +36,6 @@ const WITH_ADDRESSES: [[&str; 2]; 8] = [
     ["networkpolicy", "/apis/networking.k8s.io/v1/networkpolicies"],
     ["node", "/api/v1/nodes"],
 ];
-
-/// The first names of a list that can be long.
-pub(in crate::steps) fn some_of(all: &[impl ToString]) -> String {
-    const SHOWN: usize = 20;
-    let names = join(all.iter().take(SHOWN).map(ToString::to_string));
-    match all.len().saturating_sub(SHOWN) {
-        0 => names,
-        more => tr!("{names} and {more} more", names, more),
-    }
-}
 
 /// What an object contains.
 struct Mentions {
@@ -86,26 +74,12 @@ impl Mentions {
     }
 }
 
-/// One sentence for each kind of leftover.
-pub(super) async fn in_api(cx: &Ctx, substitution: &Substitution, pods: &Pods) -> Vec<String> {
-    let api = match cx.kube().await {
-        Ok((_, api)) => api,
-        Err(why) => return vec![not_searched(&why)],
-    };
-    let (mut remarks, clients) = tokio::join!(in_objects(cx, &api, substitution), unrestarted(&api, pods));
-    match clients {
-        Ok(names) if names.is_empty() => {}
-        Ok(names) => remarks.push(tr!("restart these yourself if they use the API: {names}", names = some_of(&names))),
-        Err(why) => remarks.push(not_searched(&why)),
-    }
-    remarks
-}
-
-fn not_searched(why: &impl ToString) -> String {
+pub(super) fn not_searched(why: &impl ToString) -> String {
     tr!("some objects could not be searched for old values: {why}", why = why.to_string())
 }
 
-async fn in_objects(cx: &Ctx, api: &KubeLook, substitution: &Substitution) -> Vec<String> {
+/// One sentence for the leftovers, and one for each kind of object that cannot be read.
+pub(super) async fn in_objects(cx: &Ctx, api: &KubeLook, substitution: &Substitution) -> Vec<String> {
     let is_move = !substitution.addresses.is_empty();
     let kinds: &[_] = if is_move { &WITH_ADDRESSES } else { &WITH_CERTIFICATES };
     let reads: Vec<_> = kinds.iter().map(|[_, path]| api.list_any(path, Mentions::read)).collect();
@@ -117,7 +91,9 @@ async fn in_objects(cx: &Ctx, api: &KubeLook, substitution: &Substitution) -> Ve
             let is_old = certs.iter().any(|cert| substitution.outdates(cert))
                 || addresses.iter().any(|one| substitution.addresses.contains_key(one));
             names.extend(
-                is_old.then_some(Object { kind, ..object }).filter(|object| !objects::owned(cx).contains(object)),
+                is_old
+                    .then_some(Object { kind: (*kind).into(), ..object })
+                    .filter(|object| !objects::owned(cx).contains(object)),
             );
         }
     }
@@ -130,20 +106,4 @@ async fn in_objects(cx: &Ctx, api: &KubeLook, substitution: &Substitution) -> Ve
         });
     }
     remarks
-}
-
-/// The workloads that banister leaves alone, and the pods that no workload would replace.
-async fn unrestarted(api: &KubeLook, pods: &Pods) -> Result<Vec<Object>> {
-    let workloads = Workload::all(api).await?.into_iter().filter(|one| one.is_affected(pods) && !one.restarts(pods));
-    let mut all: Vec<_> = workloads.map(|one| one.object).collect();
-    if pods.api_clients {
-        all.extend(api.list("/api/v1/pods?fieldSelector=status.phase%3DRunning", unmanaged_client).await?);
-    }
-    Ok(all)
-}
-
-fn unmanaged_client(pod: &Value) -> Option<Object> {
-    let owner = pod["metadata"]["ownerReferences"][0]["kind"].as_str().unwrap_or_default();
-    let has_token = pod["spec"]["containers"].to_string().contains("secrets/kubernetes.io/serviceaccount");
-    (has_token && !["ReplicaSet", "DaemonSet", "StatefulSet"].contains(&owner)).then(|| Object::of("pod", pod))
 }

@@ -18,6 +18,5 @@ mod workloads;
 
 pub(super) use draft::Draft;
 pub(super) use leaves::Leaf;
-pub(super) use leftovers::some_of;
 pub use model::{FileChange, Transition};
 pub(super) use readers::recycle;

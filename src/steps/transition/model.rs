@@ -2,7 +2,10 @@
 
 use crate::{
     formats::substitution::Substitution,
-    inspect::transition::{Document, Pods, Record, Vault, Work},
+    inspect::{
+        transition::{Document, Pods, Purpose, Record, Round, Vault, Work},
+        workloads::WorkloadName,
+    },
     pki::{CertInfo, token::PublicKey},
     remote::{op::Balancer, tls::ClientIdentity},
     steps::{certs::reach::Before, prelude::*},
@@ -32,8 +35,8 @@ pub struct Transition {
     pub warnings: Vec<String>,
     /// What the operator has to change, because banister does not.
     pub leftovers: Vec<String>,
-    /// The clients of the API that banister does not restart.
-    pub unrestarted: Vec<String>,
+    /// The workloads that the operator has selected for a restart.
+    pub selected: Vec<WorkloadName>,
     /// Whether it stays pending after the restart of the kubelets. The restore that follows restarts the control plane.
     pub precedes_restore: bool,
     /// Whether the Nodes of lost masters hold up the rolling update of each DaemonSet.
@@ -45,15 +48,20 @@ pub struct Transition {
 }
 
 impl Transition {
+    /// Whether the latest rotation has reached its last round.
+    pub(super) fn has_dropped(&self) -> bool {
+        self.record.rotation.as_ref().is_some_and(|rotation| rotation.round == Round::Drop)
+    }
+
+    /// Whether that round has locked out the kubeconfigs from the old Kubernetes CA.
+    pub(in crate::steps) fn has_revoked_clients(&self) -> bool {
+        self.has_dropped() && self.record.rotation.iter().any(|one| one.purposes().contains(&Purpose::Kubernetes))
+    }
+
     /// Shows how to reverse a transition that `banister undo` does not roll back.
     pub(super) fn show_way_back(&self, plan: &mut Plan) {
-        let has_dropped = self
-            .record
-            .rotation
-            .as_ref()
-            .is_some_and(|rotation| rotation.round == crate::inspect::transition::Round::Drop);
         plan.view.undo.short = match self.work {
-            Some(Work::Rotation) if has_dropped => tr!("`--round back`, but never after a leak"),
+            Some(Work::Rotation) if self.has_dropped() => tr!("`--round back`, but never after a leak"),
             Some(Work::Rotation) => tr!("run the same command with `--round back`"),
             Some(Work::Move) => tr!("restore the old addresses, and run the repair again"),
             Some(Work::Extension) | None => return,

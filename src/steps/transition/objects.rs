@@ -10,19 +10,21 @@ use super::{Transition, until::Until};
 use crate::{
     actions::{
         conditions::SETTLES,
-        kube::{DeleteObject, KubeUndo, Object, PatchAll, SaveObject, SetData},
+        kube::{DeleteObject, KubeUndo, PatchAll, SaveObject, SetData},
     },
     engine::plan::FileDiff,
     formats::pem::{self, Block},
-    inspect::endpoint::ApiMap,
-    remote::kube::{ApiAt, KubeLook, bytes},
+    inspect::{endpoint::ApiMap, transition::Work},
+    remote::kube::{ApiAt, KubeLook, Object, bytes},
     steps::{certs::hosts::now, kubeadm::endpoint::maps::only_in, prelude::*},
 };
 
 pub const ABOUT: About = About::new("change.objects", Risk::Disruptive, EtcdNeed::NotNeeded);
 
 pub(super) const ROOT_CA: &str = "kube-root-ca.crt";
-pub(super) const TOKEN_TYPE: &str = "kubernetes.io/service-account-token";
+pub(in crate::steps) const TOKEN_TYPE: &str = "kubernetes.io/service-account-token";
+const BOOTSTRAP_TOKENS: &str =
+    "/api/v1/namespaces/kube-system/secrets?fieldSelector=type%3Dbootstrap.kubernetes.io/token";
 /// Aggregated APIs read their CAs from it. The apiservers add CAs there, but remove only expired ones.
 pub(super) const AGGREGATION: &str = "extension-apiserver-authentication";
 
@@ -98,12 +100,18 @@ impl UpdateObjects {
     async fn read_obsolete(&self, api: &KubeLook) -> Result<Vec<Object>> {
         let mut obsolete = Vec::new();
         let retired: Vec<_> = self.0.substitution.bundles.iter().flat_map(|bundle| &bundle.retired).collect();
+        let mut has_old_data = false;
         if !retired.is_empty() {
             let object = Object::new("configmap", "kube-system", AGGREGATION);
             let map = api.find(&object.path()).await?.unwrap_or_default();
             let blocks: Vec<_> = entries(&map).flat_map(|(_, text)| pem::blocks(text)).collect();
-            let is_stale = blocks.iter().filter_map(Block::cert).any(|ca| retired.iter().any(|old| ca.is_same_ca(old)));
-            obsolete.extend(is_stale.then_some(object));
+            has_old_data = blocks.iter().filter_map(Block::cert).any(|ca| retired.iter().any(|old| ca.is_same_ca(old)));
+            obsolete.extend(has_old_data.then_some(object));
+        }
+        // The old credentials could read these tokens, and each one obtains certificates from the new CA. They are deleted
+        // first, because only the ConfigMap tells that restored data is older than the rotation.
+        if self.0.has_revoked_clients() && (self.0.work == Some(Work::Rotation) || has_old_data) {
+            obsolete.splice(0..0, api.list(BOOTSTRAP_TOKENS, |secret| Some(Object::of("secret", secret))).await?);
         }
         // `kubeadm join --certificate-key` would install the old files from this Secret.
         if self.0.work.is_some() && self.0.substitution.addresses.is_empty() {
@@ -176,7 +184,7 @@ impl StepOn<Cluster> for UpdateObjects {
         let all = state.edits.iter().map(|(object, _)| object).chain(&state.obsolete).chain(&state.published.late);
         match all.collect::<Vec<_>>().as_slice() {
             [] => Probe::Done(tr!("the ConfigMaps and Secrets of the control plane are up to date")),
-            names => Probe::Todo(tr!("outdated: {names}", names = super::leftovers::some_of(names))),
+            names => Probe::Todo(tr!("outdated: {names}", names = some_of(names))),
         }
     }
 
@@ -191,20 +199,25 @@ impl StepOn<Cluster> for UpdateObjects {
             self.edit(cx, &at, object, entries, plan);
         }
         let returning = obsolete.iter().find(|object| object.name == AGGREGATION).cloned();
+        let deletes_tokens = obsolete.iter().any(|object| object.name.starts_with("bootstrap-token-"));
+        if deletes_tokens {
+            plan.warn(trs!("the bootstrap tokens are deleted, so create a new one before a node joins"));
+        }
         for object in obsolete {
             plan.add(DeleteObject { at: at.clone(), object });
         }
         self.0.show_way_back(plan);
-        if published.old_tokens.is_empty() {
+        if published.old_tokens.is_empty() && !deletes_tokens {
             plan.view.risk = Risk::Reversible;
-        } else {
+        }
+        if !published.old_tokens.is_empty() {
             let objects = published.old_tokens;
             let title = tr!("replace the token in {n} Secret" | "replace the tokens in {n} Secrets" % objects.len());
             plan.view.unavailable = Some(tr!("all copies of these tokens, permanently. Pods get the new ones"));
             plan.warn(trs!("the old tokens cannot be restored"));
             plan.add(PatchAll { at: at.clone(), title, objects, patch: json!({ "data": { "token": null } }) });
         }
-        if self.0.work == Some(crate::inspect::transition::Work::Move) {
+        if self.0.work == Some(Work::Move) {
             return Ok(());
         }
         let shared = (cx.remote.clone(), at, self.0.clone(), returning);

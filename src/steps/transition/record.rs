@@ -4,10 +4,13 @@ use std::sync::Arc;
 
 use futures::future::try_join_all;
 
-use super::{Transition, leftovers};
+use super::{Transition, leftovers, workloads};
 use crate::{
     actions::{admin_config::FetchAdminConfig, run::RunOps},
-    inspect::transition::{Record, Vault},
+    inspect::{
+        transition::{Record, Vault, Work},
+        workloads::cluster_admins,
+    },
     remote::{
         Op, Put, SecretBytes,
         op::{FileWrite, Owner},
@@ -95,6 +98,9 @@ impl StepOn<Cluster> for Begin {
             plan.undo_run(&master.name, cx.restore(&BEGIN, Record::PATH.as_ref()));
         }
         transition.show_way_back(plan);
+        if transition.work == Some(Work::Rotation) && transition.has_dropped() {
+            plan.view.word = Some(cx.cluster.name.clone());
+        }
         if transition.vault.is_some() {
             plan.note(tr!(
                 "until the rotation ends, {path} on each master holds the old and the new keys",
@@ -107,6 +113,10 @@ impl StepOn<Cluster> for Begin {
 
 fn admin_config(cx: &Ctx) -> PathBuf {
     cx.local_dir.join(&cx.backup_name).join("admin.conf")
+}
+
+fn workload_list(cx: &Ctx) -> PathBuf {
+    cx.local_dir.join(&cx.backup_name).join("workloads.txt")
 }
 
 impl StepOn<Cluster> for Finish {
@@ -132,6 +142,10 @@ impl StepOn<Cluster> for Finish {
     async fn preview(&self, cx: &Ctx, _: &Cluster, mut record: Record, plan: &mut Plan) -> Result<()> {
         let transition = &self.0;
         plan.add(FetchAdminConfig { at: cx.api_at(cx.source()), to: admin_config(cx) });
+        if transition.pods.api_clients {
+            let (at, pods) = (cx.api_at(cx.source()), transition.pods.clone());
+            plan.add(workloads::SaveList { at, pods, to: workload_list(cx) });
+        }
         for (host, path) in &transition.obsolete {
             plan.run(host, Do::RemoveFiles { paths: vec![path.clone()] });
         }
@@ -140,9 +154,9 @@ impl StepOn<Cluster> for Finish {
         let mut pods = transition.pods.clone();
         pods.api_clients |= record.pods.api_clients;
         pods.using.append(&mut record.pods.using);
-        // The workloads that a move does not restart keep the mark of an earlier transition.
+        // The restore of an older backup also has to repeat the restarts of an earlier transition.
         if record.pods.api_clients && !transition.pods.api_clients {
-            pods.stamp = record.pods.stamp;
+            pods.spares_applications = record.pods.spares_applications;
             pods.only_system = record.pods.only_system;
         }
         record.pods = pods;
@@ -164,7 +178,31 @@ impl StepOn<Cluster> for Finish {
             ));
         }
         results.extend(transition.leftovers.iter().cloned());
-        results.extend(leftovers::in_api(cx, &transition.substitution, &transition.pods).await);
+        results.extend(remaining(cx, transition).await.unwrap_or_else(|why| vec![leftovers::not_searched(&why)]));
+        if workload_list(cx).metadata().is_ok_and(|list| list.len() > 0) {
+            results.push(tr!(
+                "complete list of the workloads that have not restarted: {path}",
+                path = workload_list(cx).display()
+            ));
+        }
         Ok(results)
     }
+}
+
+/// What the operator has to update or review in the API.
+async fn remaining(cx: &Ctx, transition: &Transition) -> Result<Vec<String>> {
+    let (_, api) = cx.kube().await?;
+    let (objects, workloads) = tokio::join!(
+        leftovers::in_objects(cx, &api, &transition.substitution),
+        Box::pin(workloads::remaining(&api, transition))
+    );
+    let mut all = [objects, workloads?].concat();
+    if transition.work == Some(Work::Rotation) && transition.has_dropped() {
+        let admins = cluster_admins(&api).await?;
+        all.extend(
+            (!admins.is_empty())
+                .then(|| tr!("after a leak, review who is bound to cluster-admin: {names}", names = join(&admins))),
+        );
+    }
+    Ok(all)
 }

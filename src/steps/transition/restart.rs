@@ -292,7 +292,7 @@ impl StepOn<Cluster> for Restart {
         if names.is_empty() {
             Probe::Done(tr!("all affected components have restarted"))
         } else {
-            Probe::Todo(tr!("not restarted yet: {names}", names = super::leftovers::some_of(&names)))
+            Probe::Todo(tr!("not restarted yet: {names}", names = some_of(&names)))
         }
     }
 

@@ -1,96 +1,135 @@
-//! The workloads of a cluster, and which of them a transition restarts.
+//! Tells the operator which workloads a transition leaves alone: in its plan, in its result and in a file.
 
-use serde_json::Value;
+use std::fmt::Write as _;
 
-use crate::{actions::kube::Object, inspect::transition::Pods, remote::kube::KubeLook, steps::prelude::*};
+use super::Transition;
+use crate::{
+    actions::{Action, ActionContext, Shown, admin_config::write_private},
+    guard::Impact,
+    inspect::{
+        transition::{Pods, Round, Work},
+        workloads::{Age, Client, Clients, Restart},
+    },
+    pki::day,
+    remote::kube::{ApiAt, KubeLook},
+    steps::prelude::*,
+};
 
-/// The annotation of a pod template that holds [`Pods::stamp`].
-pub(super) const STAMP: &str = "banister/restarted-for";
-
-/// The namespaces of cluster DNS, kube-proxy and the network plugins.
-const SYSTEM: [&str; 5] = ["kube-system", "kube-flannel", "calico-system", "tigera-operator", "cilium"];
-
-pub(super) struct Workload {
-    pub object: Object,
-    pub replicas: u64,
-    /// Whether all of its pods have the current template, and are Ready.
-    pub is_ready: bool,
-    /// Whether a new template replaces all of its pods, and does not stop an application completely.
-    pub rolls: bool,
-    pub stamp: i64,
-    /// In milliseconds since the epoch.
-    pub created: i64,
-    account: Account,
-    /// The specification of its pods as JSON, if it is in a system namespace.
-    system_spec: Option<String>,
+/// One sentence about the clients that pass a test, if there are any.
+fn about(clients: &Clients, test: impl Fn(&Client) -> bool, sentence: impl Fn(String) -> String) -> Option<String> {
+    let found: Vec<_> = clients.all.iter().filter(|client| test(client)).collect();
+    (!found.is_empty()).then(|| sentence(some_of(&found)))
 }
 
-#[derive(PartialEq, Eq)]
-enum Account {
-    NotMounted,
-    /// It has no rights unless someone has granted some, so its pods rarely use the API.
-    Default,
-    Own,
+fn restart_before(expiry: i64, names: String) -> String {
+    tr!("these workloads keep the old CA, so restart them before {day}: {names}", day = day(expiry), names)
 }
 
-impl Workload {
-    pub async fn all(api: &KubeLook) -> Result<Vec<Self>> {
-        let lists = tokio::try_join!(
-            Box::pin(api.list_any("/apis/apps/v1/daemonsets", |value| Self::read("daemonset", value))),
-            Box::pin(api.list_any("/apis/apps/v1/deployments", |value| Self::read("deployment", value))),
-            Box::pin(api.list_any("/apis/apps/v1/statefulsets", |value| Self::read("statefulset", value))),
-        )?;
-        Ok(<[_; 3]>::from(lists).into_iter().flatten().collect())
-    }
-
-    /// `None` if it has no pods.
-    fn read(kind: &'static str, value: &Value) -> Option<Self> {
-        let object = Object::of(kind, value);
-        let spec = &value["spec"];
-        let pod = &spec["template"]["spec"];
-        let rollout = crate::actions::kube::Rollout::of(value);
-        let strategy = &spec["updateStrategy"];
-        let text = pod.to_string();
-        let account = match pod["serviceAccountName"].as_str() {
-            _ if pod["automountServiceAccountToken"] == false && !text.contains("\"serviceAccountToken\"") => {
-                Account::NotMounted
-            }
-            None | Some("" | "default") => Account::Default,
-            Some(_) => Account::Own,
+/// The warnings of the plan.
+pub(super) fn forecast(clients: &Clients, pods: &Pods, work: Work) -> Vec<String> {
+    let is_held = |client: &Client| matches!(client.restart, Restart::Held(_));
+    let is_manual = |client: &Client| client.restart == Restart::Manual;
+    if work != Work::Rotation {
+        let deadline = pods.keys.as_ref().and_then(|keys| keys.deadline).filter(|_| work == Work::Extension);
+        let sentence = |names| match deadline {
+            Some(expiry) => restart_before(expiry, names),
+            None => tr!("banister cannot restart these workloads, so replace their pods yourself: {names}", names),
         };
-        let is_system = SYSTEM.contains(&object.namespace.as_str());
-        let created = value["metadata"]["creationTimestamp"].as_str().and_then(|time| time.parse().ok());
-        (rollout.all > 0).then(|| Self {
-            replicas: rollout.all,
-            is_ready: rollout.done >= rollout.all,
-            rolls: strategy["type"] != "OnDelete"
-                && (spec["strategy"]["type"] != "Recreate" || is_system)
-                && spec["paused"] != true
-                && strategy["rollingUpdate"]["partition"].as_u64().unwrap_or(0) == 0,
-            stamp: spec["template"]["metadata"]["annotations"][STAMP]
-                .as_str()
-                .and_then(|stamp| stamp.parse().ok())
-                .unwrap_or(0),
-            created: created.map_or(0, jiff::Timestamp::as_millisecond),
-            account,
-            system_spec: is_system.then_some(text),
-            object,
-        })
+        return Vec::from_iter(about(clients, |client| is_held(client) || is_manual(client), sentence));
+    }
+    let is_old = |client: &Client| client.age == Age::BeforeKeys;
+    let sentences = [
+        about(
+            clients,
+            |client| matches!(client.restart, Restart::Selected(_)),
+            |names| tr!("you have selected these workloads for a restart: {names}", names),
+        ),
+        about(
+            clients,
+            |client| is_old(client) && is_held(client),
+            |names| tr!("these workloads restart only if you select them with --restart: {names}", names),
+        ),
+        about(
+            clients,
+            |client| is_old(client) && is_manual(client),
+            |names| tr!("banister cannot restart these workloads, so replace their pods yourself: {names}", names),
+        ),
+    ];
+    sentences.into_iter().flatten().collect()
+}
+
+/// The lines of the result, about the pods that run now.
+pub(super) async fn remaining(api: &KubeLook, transition: &Transition) -> Result<Vec<String>> {
+    let pods = &transition.pods;
+    if pods.is_empty() {
+        return Ok(Vec::new());
+    }
+    let clients = Clients::read(api, pods, &[]).await?;
+    let rotation = transition.record.rotation.as_ref().filter(|_| transition.work != Some(Work::Move));
+    let round = rotation.map(|rotation| rotation.round);
+    let deadline = pods.keys.as_ref().and_then(|keys| keys.deadline);
+    if transition.work == Some(Work::Move) || pods.keys.is_none() {
+        let sentence = |names| tr!("restart these yourself if they use the API: {names}", names);
+        return Ok(Vec::from_iter(about(&clients, |client| client.age > Age::Current, sentence)));
+    }
+    let without_keys = about(
+        &clients,
+        |client| client.age == Age::BeforeKeys,
+        |names| match (deadline, round) {
+            (Some(expiry), _) => restart_before(expiry, names),
+            (None, Some(Round::Trust | Round::Switch)) => {
+                tr!("restart these workloads between the rounds `switch` and `drop`: {names}", names)
+            }
+            (None, _) => tr!("restart these yourself if they use the API: {names}", names),
+        },
+    );
+    let has_new_token = |client: &Client| {
+        deadline.is_none()
+            && rotation.is_some_and(|rotation| rotation.token_keys.is_some())
+            && round == Some(if client.has_stored_token { Round::Drop } else { Round::Switch })
+    };
+    let with_old_token = about(
+        &clients,
+        |client| client.age == Age::BeforeChange && has_new_token(client),
+        |names| tr!("restart these workloads if they read their token only at startup: {names}", names),
+    );
+    Ok(without_keys.into_iter().chain(with_old_token).collect())
+}
+
+/// Saves the names of all workloads that have not restarted, because a sentence has room for only a few.
+#[derive(Debug)]
+pub(super) struct SaveList {
+    pub at: ApiAt,
+    pub pods: Pods,
+    /// The path on this machine.
+    pub to: PathBuf,
+}
+
+impl Action for SaveList {
+    fn impacts(&self) -> Vec<Impact> {
+        Vec::new()
     }
 
-    /// Whether its pods can hold something that has changed.
-    pub fn is_affected(&self, pods: &Pods) -> bool {
-        let uses = |name: &String| self.system_spec.as_ref().is_some_and(|spec| spec.contains(&format!("\"{name}\"")));
-        (pods.api_clients && self.account != Account::NotMounted) || pods.using.iter().any(uses)
+    fn shown(&self) -> Shown {
+        let title = tr!("save the list of the workloads that have not restarted");
+        Shown { host: None, title, commands: String::new(), short: Vec::new() }
     }
 
-    /// Whether it probably uses the API, and the operator has to restart it.
-    pub fn is_left_behind(&self, pods: &Pods) -> bool {
-        self.account == Account::Own && self.is_affected(pods) && !self.restarts(pods)
-    }
-
-    pub fn restarts(&self, pods: &Pods) -> bool {
-        let is_included = self.system_spec.is_some() || (self.account == Account::Own && !pods.only_system);
-        self.rolls && is_included && self.is_affected(pods)
+    async fn run(&self, cx: &ActionContext) -> Result<()> {
+        let clients = Clients::read(&*cx.api(&self.at).await?, &self.pods, &[]).await?;
+        let mut text = String::new();
+        let mut section = |title: &str, lines: Vec<String>| {
+            if !lines.is_empty() {
+                let _ = writeln!(text, "# {title}\n{}\n", lines.join("\n"));
+            }
+        };
+        let of_age = |age| clients.all.iter().filter(|client| client.age == age).map(ToString::to_string).collect();
+        section(trs!("API clients that have started before the new CAs were published"), of_age(Age::BeforeKeys));
+        section(trs!("API clients that have the new CAs, but have started before this run"), of_age(Age::BeforeChange));
+        section(
+            trs!("Workloads whose service account has no role, and which probably do not use the API"),
+            clients.others.iter().map(ToString::to_string).collect(),
+        );
+        write_private(&self.to, &text).map_err(|why| ActionError::Local { path: self.to.clone(), why: why.to_string() })
     }
 }

@@ -7,7 +7,7 @@ use banister::{
     engine::{Outcome, Pace, questions::Style},
     inspect::transition::Record,
     practice::{Fault, Scenario},
-    procedures::{BackUp, Masters, Rebuild, Rotate, Task},
+    procedures::{BackUp, Masters, Rebuild, Task},
 };
 use serde_json::json;
 
@@ -203,7 +203,7 @@ async fn a_master_is_rebuilt_at_its_old_address_under_a_new_name() {
 async fn a_new_master_alone_recognizes_a_backup_from_before_a_rotation() {
     let mut story = Story::after_backup("kubeadm").await;
     story.outage.has_referee = false;
-    Box::pin(story.outage.run_all(Rotate::default())).await.ends(Outcome::Done);
+    Box::pin(story.outage.run_all(crate::practice::transitions::rotate())).await.ends(Outcome::Done);
     story.replace_first().await;
     story.tidy_file();
     for master in ["master02", "master03"] {

@@ -88,6 +88,8 @@ pub struct Outage {
     /// For the next command.
     pub kill: Option<Kill>,
     pub has_referee: bool,
+    /// Whether each run must leave the applications' data and budgets intact.
+    pub spares_applications: bool,
     /// The time between the starts of two runs.
     pub pause: Duration,
     date: jiff::Timestamp,
@@ -99,6 +101,8 @@ pub struct Told {
     /// The findings, the last check, the failures and the ending.
     pub text: String,
     pub operations: Vec<String>,
+    /// The words that the operator had to type.
+    pub typed: Vec<String>,
     pub then: Option<Goal>,
 }
 
@@ -146,6 +150,7 @@ impl Outage {
             style: Style::Flags,
             kill: None,
             has_referee: true,
+            spares_applications: true,
             pause: Duration::from_secs(1),
             date: jiff::Timestamp::from_second(jiff::Timestamp::now().as_second()).unwrap(),
         }
@@ -238,6 +243,7 @@ impl Outage {
                 outcome: Some(Outcome::Refused),
                 text: lines.join("\n"),
                 operations: Vec::new(),
+                typed: Vec::new(),
                 then: None,
             };
         };
@@ -263,6 +269,9 @@ impl Outage {
         practice.set_hook(None);
         self.desk.rest().await;
         self.desk.lapse();
+        if self.spares_applications {
+            self.desk.assert_applications_survive();
+        }
         let notes = std::mem::take(&mut *attendant.notes.lock().unwrap());
         assert_eq!(notes.wrong, [""; 0]);
         if self.style != Style::Flags {
@@ -272,6 +281,7 @@ impl Outage {
             match event {
                 Event::State(id, StepState::AlreadyDone(seen)) if id.kind == "verify.final" => lines.push(seen),
                 Event::Task(text) => lines.push(text),
+                Event::Verified(id, results) if id.kind == "change.finish" => lines.extend(results),
                 _ => {}
             }
         }
@@ -281,6 +291,7 @@ impl Outage {
             outcome: ending.map(|ending| ending.outcome),
             text: lines.join("\n"),
             operations: notes.operations,
+            typed: notes.questions.into_iter().filter_map(|question| question.type_this).collect(),
             then: prepared.then,
         }
     }

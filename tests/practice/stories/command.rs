@@ -177,7 +177,11 @@ impl Attendant {
             Verb::Undo => Undo.into(),
             Verb::Transition(Transition::AddSan) => Sans::of(vec!["k8s.example.com".parse().unwrap()], false).into(),
             Verb::Transition(Transition::Extend) => Extend { days: 40_000, ..Extend::default() }.into(),
-            Verb::Transition(Transition::Rotate(round)) => Rotate::one(round).into(),
+            Verb::Transition(Transition::Rotate(round)) => {
+                let mut rotate = Rotate::one(round);
+                rotate.options.accept_old_ca.push(banister::inspect::workloads::Accepted::All);
+                rotate.into()
+            }
             Verb::Transition(Transition::Repair) => Repair::default().into(),
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };

@@ -249,7 +249,8 @@ impl Site {
         }
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
-        let worse = health.worse(&now, &self.left(&command.verb, &attendant));
+        let mut worse = health.worse(&now, &self.left(&command.verb, &attendant));
+        worse.extend(self.practice.with(|world| banister::practice::kube::applications::harm(world)));
         let is_stranger = command.verb == Verb::Undo && !self.known_to.contains(&command.from);
         self.known_to.extend((command.verb != Verb::Undo && attendant.has_approved()).then_some(command.from));
 

@@ -109,6 +109,7 @@ impl Shape {
         scenario.cluster = serde_yaml::from_str(&everything.text()).unwrap();
         scenario.new = self.hosts().skip(self.masters_of(which)).map(|master| master.to_string()).collect();
         scenario.keys = 3;
+        scenario.applications = true;
         // The simulated certificates are 400 days old.
         scenario.certificates_last = self.days_left.map(|left| 400 + left);
         scenario.hosts.clear();

@@ -4,15 +4,17 @@ mod addresses;
 mod extension;
 mod rotation;
 mod sans;
+mod workloads;
 
 use std::time::Duration;
 
 use banister::{
     engine::event::Outcome,
     formats::pem::{self, Block},
+    inspect::workloads::Accepted,
     pki::CertInfo,
-    practice::{Fault, Scenario},
-    procedures::Goal,
+    practice::{Fault, Scenario, kube::tokens},
+    procedures::{Goal, Rotate, RoundChoice},
 };
 
 use super::restore::{
@@ -45,6 +47,25 @@ fn text(outage: &Outage, host: &str, path: &str) -> String {
 
 fn certs(outage: &Outage, host: &str, path: &str) -> Vec<CertInfo> {
     pem::blocks(&text(outage, host, path)).iter().filter_map(Block::cert).cloned().collect()
+}
+
+/// A rotation that leaves the pods alone that banister does not restart by itself.
+pub fn rotate() -> Rotate {
+    let mut rotate = Rotate::default();
+    rotate.options.accept_old_ca.push(Accepted::All);
+    rotate
+}
+
+fn round(round: RoundChoice) -> Rotate {
+    Rotate { round: Some(round), ..rotate() }
+}
+
+/// The number of apiservers that accept a token.
+fn accepting(outage: &Outage, token: &str) -> usize {
+    outage.desk.practice.with(|world| {
+        let keys = world.kube.processes.iter().filter_map(|process| process.api.as_ref()?.sa_key.as_ref());
+        keys.filter(|keys| tokens::user(token, keys, "", 0).is_some()).count()
+    })
 }
 
 /// Open connections hide mistakes, so all hosts reboot before the cluster is judged.

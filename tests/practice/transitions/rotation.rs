@@ -11,7 +11,9 @@ use banister::{
     steps::ca::rotation::Options,
 };
 
-use super::{CA, Kill, Outage, assert_survives_a_reboot, certs, cluster, finish_despite_crashes, text};
+use super::{
+    CA, Kill, Outage, accepting, assert_survives_a_reboot, certs, cluster, finish_despite_crashes, rotate, text,
+};
 use crate::practice::restore::outage::newest;
 
 const ADMIN: &str = "/etc/kubernetes/admin.conf";
@@ -20,21 +22,13 @@ fn new_token(outage: &Outage) -> String {
     tokens::stored(text(outage, "master01", "/etc/kubernetes/pki/sa.key").as_bytes(), "shop", "ci", "ci").unwrap()
 }
 
-/// The number of apiservers that accept a token.
-fn accepting(outage: &Outage, token: &str) -> usize {
-    outage.desk.practice.with(|world| {
-        let keys = world.kube.processes.iter().filter_map(|process| process.api.as_ref()?.sa_key.as_ref());
-        keys.filter(|keys| tokens::user(token, keys, "", 0).is_some()).count()
-    })
-}
-
 #[tokio::test(start_paused = true)]
 async fn each_round_survives_crashes_and_the_old_credentials_work_until_the_last() {
     let mut outage = cluster("kubeadm");
     let admin = certs(&outage, "master01", ADMIN).pop().unwrap();
     let token = new_token(&outage);
     for (round, trusts_old) in [(RoundChoice::Trust, true), (RoundChoice::Switch, true), (RoundChoice::Drop, false)] {
-        finish_despite_crashes(&mut outage, Rotate::one(round)).await;
+        finish_despite_crashes(&mut outage, super::round(round)).await;
         assert_eq!(accepting(&outage, &token), if trusts_old { 3 } else { 0 }, "{round:?}");
         assert_eq!(certs(&outage, "master03", CA).iter().any(|ca| admin.is_from(ca)), trusts_old, "{round:?}");
         assert_survives_a_reboot(&mut outage).await;
@@ -66,7 +60,7 @@ async fn one_ca_is_replaced_alone_and_an_older_backup_is_restored() {
     let old = cas(&outage);
     outage.write_map("prices");
     outage.run_all(BackUp::default()).await.ends(Outcome::Done);
-    let options = Options { only: [Purpose::Kubernetes].into(), ..Options::default() };
+    let options = Options { only: [Purpose::Kubernetes].into(), ..rotate().options };
     outage.run_all(Rotate { options, ..Rotate::default() }).await.ends(Outcome::Done);
     outage.lose_all_data();
     outage.run_all(newest()).await.ends(Outcome::Done);
@@ -80,7 +74,7 @@ async fn one_ca_is_replaced_alone_and_an_older_backup_is_restored() {
 async fn a_ca_without_a_key_is_only_replaced_on_request() {
     let mut outage = cluster("etcd-3.4");
     outage.assert_blocked(Rotate::default(), "--key-lost").await;
-    let options = Options { is_key_lost: true, ..Options::default() };
+    let options = Options { is_key_lost: true, ..rotate().options };
     outage.run_all(Rotate { options, ..Rotate::default() }).await.ends(Outcome::Done);
     assert_survives_a_reboot(&mut outage).await;
 }
@@ -89,12 +83,6 @@ async fn a_ca_without_a_key_is_only_replaced_on_request() {
 async fn obstacles_are_reported_before_the_first_change() {
     cluster("kubeasz").assert_blocked(Rotate::default(), "copy the key that signs tokens").await;
     let mut outage = cluster("kubeadm");
-    let storage = serde_json::json!({
-        "metadata": { "name": "storage", "namespace": "shop" },
-        "spec": { "updateStrategy": { "type": "OnDelete" }, "template": { "spec": { "serviceAccountName": "storage" } } },
-    });
-    outage.objects(|store| store.create("/apis/apps/v1/namespaces/shop/daemonsets", storage, 0, ""));
-    outage.assert_blocked(Rotate::default(), "Run one round at a time").await;
     let config = format!("{}token: {}\n", text(&outage, "node01", CA), new_token(&outage));
     outage.desk.practice.write_text("node01:/etc/kubernetes/agent.yaml", &config).unwrap();
     outage
@@ -108,7 +96,7 @@ async fn obstacles_are_reported_before_the_first_change() {
 async fn a_master_that_dies_during_a_round_can_be_removed() {
     let mut outage = cluster("kubeadm");
     outage.kill = Some(Kill::After("restart etcd"));
-    assert_eq!(outage.run_all(Rotate::default()).await.outcome, None);
+    assert_eq!(outage.run_all(rotate()).await.outcome, None);
     outage.desk.practice.pass(std::time::Duration::from_mins(1));
     outage.strike(&["master03"], |host| Fault::HostDown { host });
     outage.desk.practice.pass(std::time::Duration::from_mins(1));
@@ -118,6 +106,6 @@ async fn a_master_that_dies_during_a_round_can_be_removed() {
     masters.remove[0].role = Role::Removed;
     outage.run_all(Masters).await.ends(Outcome::Done);
     Arc::make_mut(&mut outage.file).masters.remove.clear();
-    outage.run_all(Rotate::default()).await.ends(Outcome::Done);
+    outage.run_all(rotate()).await.ends(Outcome::Done);
     assert_survives_a_reboot(&mut outage).await;
 }
