@@ -3,8 +3,8 @@
 use super::{
     discover::Operator,
     hosts::{LONG_NAME, Lab},
-    masters::{LEFT, UNDO, add, apply_alone, assert_done, make_leader, remove},
-    renew::succeeds,
+    masters::{APPLY, LEFT, UNDO, add, apply_alone, assert_done, make_leader, remove},
+    renew::{KUBECTL, succeeds},
 };
 
 /// kubelet then makes no pair of its own, and does not start without these files.
@@ -69,9 +69,31 @@ pub fn make_master02_a_leader_with_a_dns_name(lab: &Lab) {
     lab.lab(["etcdctl", "member", "update", id.expect("its member"), &format!("--peer-urls=https://{LONG_NAME}:2380")]);
 }
 
+/// Changes the budget of the two pods of `web`, and waits until its status follows.
+fn require_web_pods(lab: &Lab, count: u8) {
+    let patch = format!(r#"{{"spec": {{"minAvailable": {count}}}}}"#);
+    let allowed = format!("get pdb web -o jsonpath={{.status.disruptionsAllowed}} | grep -x {}", 2 - count);
+    succeeds(lab, &format!("{KUBECTL} patch pdb web --type merge -p '{patch}' && {KUBECTL} {allowed}"));
+}
+
+fn a_budget_that_allows_nothing_blocks_the_removal(lab: &Lab, operator: &Operator) {
+    let state = || {
+        let pods = format!("{KUBECTL} get pods -l app=web -o jsonpath={{..metadata.uid}}");
+        let cordons = format!("{KUBECTL} get nodes -o jsonpath={{..spec.unschedulable}}");
+        let settings = "sha256sum /etc/haproxy/haproxy.cfg /etc/kubernetes/manifests/*; ls /root/backup";
+        (lab.members(), succeeds(lab, &format!("{pods} && {cordons} && {settings}")))
+    };
+    require_web_pods(lab, 2);
+    let before = state();
+    operator.desk.run(&APPLY, "prod".as_ref()).with_code(4).saying("default/web").saying("nothing was changed");
+    assert_eq!(state(), before);
+    require_web_pods(lab, 1);
+}
+
 pub fn master02_is_drained_and_retired(lab: &Lab, operator: &Operator) {
     let old = &lab.masters[1];
     remove(operator, old);
+    a_budget_that_allows_nothing_blocks_the_removal(lab, operator);
     apply_alone(operator, &[])
         .saying("backup.snapshot: done")
         .saying("master.drain@master02: done")

@@ -5,6 +5,7 @@ use std::{path::PathBuf, process::Command, time::Duration};
 use banister::backups;
 
 use crate::{
+    applications::Loss,
     banister::{BINARY, Ran},
     discover::Operator,
     hosts::{Host, Lab, say, text, wait_for},
@@ -95,6 +96,7 @@ fn the_good_backup_is_kept_and_chosen() {
         ["test", &master.address.to_string()].map(|name| format!("--snapshot {}", newest(&operator, name)));
     let ran = restore(&operator, &address, &["--overwrite-etcd"]).with_code(4);
     say(ran.saying(&format!("banister restore {address} {test}")).last());
+    lab.allow(Loss::Host);
     lab.lab(["kill", &master.name]);
     let host = &lab.new_masters[1];
     point_endpoint_to(&lab, host);

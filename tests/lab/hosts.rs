@@ -43,6 +43,7 @@ pub struct Lab {
     pub workers: Vec<Host>,
     /// With `--external-etcd`: the three members, then a bare host.
     pub etcd_hosts: Vec<Host>,
+    pub has_applications: bool,
     _one: MutexGuard<'static, ()>,
 }
 
@@ -74,7 +75,13 @@ impl Lab {
         Self::fresh(&["--kubeadm", "--no-endpoint", "--certificates", "2h", "--bare", "1", "--workers", "0"])
     }
 
+    /// Creates a lab. A Kubernetes cluster gets [the applications](crate::applications).
     pub fn fresh(arguments: &[&str]) -> Self {
+        Self::without_applications(arguments).with_applications()
+    }
+
+    /// Creates a lab for a comparison with something that has no applications.
+    pub fn without_applications(arguments: &[&str]) -> Self {
         let one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
         say(format!("lab up {}", arguments.join(" ")));
         must(lab_command(["up"]).args(arguments));
@@ -83,7 +90,16 @@ impl Lab {
 
     /// The lab that is up, as it is.
     pub fn running() -> Self {
-        Self::read_state(ONE.lock().unwrap_or_else(PoisonError::into_inner))
+        Self::read_state(ONE.lock().unwrap_or_else(PoisonError::into_inner)).with_applications()
+    }
+
+    fn with_applications(mut self) -> Self {
+        if self.env["LAB_KUBE"] == "1" {
+            self.lab(["apps", "install"]);
+            self.has_applications = true;
+            say("the applications run");
+        }
+        self
     }
 
     fn read_state(one: MutexGuard<'static, ()>) -> Self {
@@ -101,7 +117,7 @@ impl Lab {
         let new_masters = hosts("LAB_BARE");
         let workers = hosts("LAB_WORKERS");
         let etcd_hosts = hosts("LAB_HOSTS").into_iter().filter(|host| host.name.starts_with("etcd")).collect();
-        Self { env, masters, new_masters, workers, etcd_hosts, _one: one }
+        Self { env, masters, new_masters, workers, etcd_hosts, has_applications: false, _one: one }
     }
 
     pub fn state(&self) -> &Path {
@@ -217,11 +233,17 @@ impl Lab {
         self.check_masters(&names);
     }
 
-    /// Repeats the check of a Kubernetes cluster until everything is green, because kubelets report with a delay.
+    /// Checks a Kubernetes cluster with these masters, and its applications.
     pub fn check_masters(&self, masters: &[&str]) {
+        self.wait_for_checks(&[&["check"], masters].concat());
+        self.assert_applications_intact();
+    }
+
+    /// Repeats a command of the lab until all of its checks pass, because kubelets report with a delay.
+    pub fn wait_for_checks(&self, command: &[&str]) {
         let began = Instant::now();
         let green = wait_for("the end-state check", Duration::from_mins(3), || {
-            let out = run(lab_command(["check"]).args(masters));
+            let out = run(lab_command([]).args(command));
             let said = text(&out.stdout);
             let bad: Vec<_> = said.lines().filter(|l| !l.starts_with("ok ")).collect();
             if out.status.success() && bad.is_empty() {
@@ -229,7 +251,7 @@ impl Lab {
             }
             Err(format!("{}\n{}", bad.join("\n"), text(&out.stderr)))
         });
-        say(format!("check {masters:?}: all {green} green after {:.0} s", began.elapsed().as_secs_f64()));
+        say(format!("{}: all {green} green after {:.0} s", command.join(" "), began.elapsed().as_secs_f64()));
     }
 
     /// Names of the members as the real etcdctl lists them, sorted, and how many of them are learners. A member that never

@@ -4,6 +4,7 @@
 #![cfg(test)]
 
 mod addons;
+mod applications;
 mod backup;
 mod banister;
 mod bar;

@@ -29,7 +29,7 @@ use twin::Twin;
 
 #[test]
 fn a_practice_cluster_answers_as_real_hosts_do() {
-    let lab = Lab::kubernetes(3, 2, 1);
+    let lab = Lab::without_applications(&["--kube", "--late-elections", "--workers", "1"]);
     compared(async {
         let mut twin = Twin::of(&lab, "etcd-3.4", true).await;
         say("files");

@@ -9,11 +9,10 @@ use super::story::Story;
 use crate::hosts::text;
 
 /// Prints the token of a Secret, which does not expire.
-const SECRET_TOKEN: &str = r#"k apply --validate=false -f - >/dev/null <<END
-{"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token",
- "metadata": {"name": "outside", "annotations": {"kubernetes.io/service-account.name": "default"}}}
-END
-k get secret outside -o 'jsonpath={.data.token}' | base64 -d | grep ."#;
+const SECRET_TOKEN: &str = "k -n lab-apps get secret outside -o 'jsonpath={.data.token}' | base64 -d | grep .";
+
+const BOOTSTRAP_TOKENS: &str =
+    "k -n kube-system get secrets --field-selector type=bootstrap.kubernetes.io/token -o name";
 
 /// Prints a token that no Secret contains, so only the removal of the old key can revoke it.
 const REQUESTED_TOKEN: &str = r#"k create --raw /api/v1/namespaces/default/serviceaccounts/default/token -f - <<END | jq -er .status.token
@@ -50,7 +49,7 @@ pub enum Credential {
 
 pub const OLD_ADMIN: Credential = Credential::ApiPair("old-admin.pem");
 pub const OLD_REQUESTED_TOKEN: Credential = Credential::Token("old-requested-token");
-const OLD_SECRET_TOKEN: Credential = Credential::Token("old-secret-token");
+pub const OLD_SECRET_TOKEN: Credential = Credential::Token("old-secret-token");
 const OLD_ETCD_CLIENT: Credential = Credential::EtcdPair("old-etcd-client.pem");
 
 impl Credential {
@@ -91,6 +90,7 @@ fn etcd_pair(story: &Story) -> Vec<u8> {
 }
 
 pub fn save_old(story: &Story, admin: &Kubeconfig) {
+    assert!(story.kubectl(BOOTSTRAP_TOKENS).contains("bootstrap-token-labapp"));
     OLD_ADMIN.save(story, &admin.pair);
     OLD_ETCD_CLIENT.save(story, &etcd_pair(story));
     OLD_SECRET_TOKEN.save(story, story.kubectl(SECRET_TOKEN).as_bytes());
@@ -105,6 +105,7 @@ pub fn assert_replaced(story: &Story, admin: &Kubeconfig) {
     for old in [OLD_ADMIN, OLD_SECRET_TOKEN, OLD_REQUESTED_TOKEN] {
         old.assert_status(story, "401");
     }
+    assert_eq!(story.kubectl(BOOTSTRAP_TOKENS), "", "an old bootstrap token can obtain certificates from the new CA");
     // etcd aborts the TLS handshake, so there is no status.
     OLD_ETCD_CLIENT.assert_status(story, "000");
 }

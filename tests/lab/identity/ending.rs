@@ -7,6 +7,7 @@ use jiff::Timestamp;
 
 use super::{cas, sans, story::Story};
 use crate::{
+    applications::Loss,
     hosts::{Lab, wait_for},
     masters::APPLY,
     restore::assert_a_pod_starts,
@@ -40,6 +41,7 @@ pub fn a_backup_is_taken(story: &Story) {
 /// The old data returns, but the old CAs and the old address do not.
 pub fn the_first_backup_is_restored(story: &Story) {
     let before = cas::on_nodes(&story.lab);
+    story.lab.allow(Loss::LaterPods);
     story.run(&["restore", "--snapshot", &story.load(BACKUP), "--overwrite-etcd"]).with_code(0);
     assert_eq!(story.kubectl("k get namespace default -o 'jsonpath={.metadata.annotations.written}'"), "before");
     cas::assert_changed(story, &before, |old, new| old == new);

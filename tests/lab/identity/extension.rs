@@ -5,7 +5,9 @@ use jiff::Timestamp;
 use super::{
     cas::{self, Bundles},
     story::Story,
+    workloads,
 };
+use crate::applications::SPARED;
 
 /// The CAs of the hand-built cluster and of the installers already last up to 36,500 days.
 const DAYS: i64 = 37_000;
@@ -35,8 +37,14 @@ pub fn keeps_the_keys(story: &Story) {
         // No host has the key of this CA.
         before.retain(|place, _| !place.contains("front-proxy"));
     }
+    let containers = workloads::containers(story);
     run_with_restarts(story, &["ca", "extend", "--days", &DAYS.to_string()]);
     assert_extended(story, &before, DAYS);
+    assert_eq!(workloads::containers(story), containers, "an application has restarted");
+    workloads::assert_only_cut_off(story, &[]);
+    let found = story.finding("workload.old-ca", &story.file());
+    assert_eq!(found["severity"], "warning", "{found}");
+    workloads::assert_named(&found.to_string(), &SPARED);
     story.assert_healthy();
 }
 

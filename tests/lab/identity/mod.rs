@@ -10,3 +10,4 @@ mod rotation;
 mod sans;
 mod stories;
 mod story;
+mod workloads;

@@ -7,14 +7,19 @@ use serde_json::Value;
 use super::{
     cas::{self, Bundles},
     client::Client,
-    credentials::{self, Kubeconfig, OLD_ADMIN, OLD_REQUESTED_TOKEN},
+    credentials::{self, Kubeconfig, OLD_ADMIN, OLD_REQUESTED_TOKEN, OLD_SECRET_TOKEN},
     story::Story,
+    workloads,
 };
-use crate::{banister::Ran, hosts::text};
+use crate::{
+    applications::{Loss, SPARED},
+    banister::Ran,
+};
 
 /// The kubeconfig that the outside client has installed.
 const INSTALLED: &str = "client.conf";
 const ACKNOWLEDGED: &str = "acknowledged";
+const ROTATION: &str = "ca.rotation";
 const OLD_CAS: &str = "old-cas.json";
 const OLD_KEYS: &str = "old-keys";
 
@@ -48,7 +53,11 @@ fn old_cas(story: &Story) -> Bundles {
 
 /// Runs a round while a client writes and follows the documented steps. No write of this or an earlier round may be lost.
 fn run_round(story: &Story, round: &str, kill_in: Option<&str>) {
-    let command = ["ca", "rotate", "--round", round];
+    let accepted = workloads::selection(&SPARED);
+    let mut command = vec!["ca", "rotate", "--round", round];
+    if round == "drop" {
+        command.extend(["--accept-old-ca", &accepted]);
+    }
     let client = Client::start(&story.lab, &installed(story));
     if let Some(step) = kill_in {
         story.kill_in(step, &command);
@@ -66,26 +75,20 @@ fn run_round(story: &Story, round: &str, kill_in: Option<&str>) {
     assert!(lost.is_empty(), "acknowledged writes are lost: {lost:?}");
 }
 
-/// What `banister check` reports about a rotation, or null.
-fn finding(story: &Story, file: &Path) -> Value {
-    let out = story.operator.command(&["check", "-o", "json"]).arg(file).output().expect("banister");
-    let result: Value = serde_json::from_slice(&out.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&out.stderr)));
-    let findings = result["findings"].as_array().expect("findings");
-    findings.iter().find(|found| found["code"] == "ca.rotation").cloned().unwrap_or_default()
-}
-
 /// Between two rounds, `check` names the round, and the old credentials still work.
 fn assert_paused_after(story: &Story, round: &str) {
-    let found = finding(story, &story.file());
+    let found = story.finding(ROTATION, &story.file());
     assert!(found["severity"] == "warning" && found.to_string().contains(round), "ca.rotation after {round}: {found}");
     story.lab.lab(["refresh"]);
-    for old in [OLD_ADMIN, OLD_REQUESTED_TOKEN] {
+    for old in [OLD_ADMIN, OLD_REQUESTED_TOKEN, OLD_SECRET_TOKEN] {
         old.assert_status(story, "200");
     }
+    workloads::assert_only_cut_off(story, &[]);
     story.assert_healthy();
 }
 
-fn assert_complete(story: &Story) {
+/// Only the `accepted` applications have lost the API.
+fn assert_complete(story: &Story, accepted: &[&str]) {
     story.lab.lab(["refresh"]);
     credentials::assert_replaced(story, &installed(story));
     cas::assert_changed(story, &old_cas(story), |old, new| new.certificates == 1 && new.key != old.key);
@@ -93,8 +96,9 @@ fn assert_complete(story: &Story) {
     let keys = story.on_masters(KEYS).concat();
     let kept: Vec<_> = keys.lines().filter(|line| old_keys.contains(*line)).collect();
     assert!(kept.is_empty(), "these keys were not replaced: {kept:#?}");
+    workloads::assert_only_cut_off(story, accepted);
     story.kubectl(cas::ONE_FOR_AGGREGATED_APIS);
-    assert_eq!(finding(story, &story.file()), Value::Null);
+    assert_eq!(story.finding(ROTATION, &story.file()), Value::Null);
     story.assert_healthy();
 }
 
@@ -103,7 +107,11 @@ pub fn trusts_the_new_keys(story: &Story) {
     run_round(story, "trust", None);
     cas::assert_changed(story, &old_cas(story), |old, new| new.certificates == 2 && new.key == old.key);
     assert_paused_after(story, "trust");
-    assert_eq!(finding(story, &story.lab.cluster_file())["severity"], "blocker", "with a new master in the file");
+    assert_eq!(
+        story.finding(ROTATION, &story.lab.cluster_file())["severity"],
+        "blocker",
+        "with a new master in the file"
+    );
 }
 
 pub fn switches_from_another_jump_host_despite_a_crash(story: &mut Story) {
@@ -116,12 +124,13 @@ pub fn switches_from_another_jump_host_despite_a_crash(story: &mut Story) {
 pub fn drops_the_old_keys(story: &mut Story) {
     story.use_jump_host("second");
     run_round(story, "drop", None);
-    assert_complete(story);
+    assert_complete(story, &SPARED);
 }
 
 pub fn runs_in_one_command(story: &Story) {
     save_the_old_state(story);
-    let mut command = vec!["ca", "rotate"];
+    let accepted = workloads::selection(&SPARED);
+    let mut command = vec!["ca", "rotate", "--accept-old-ca", &accepted];
     if story.lab.has_runbook_layout() {
         // No host has the key of the front-proxy CA.
         story.run(&command).with_code(4).saying("--key-lost");
@@ -129,5 +138,29 @@ pub fn runs_in_one_command(story: &Story) {
         command.push("--key-lost");
     }
     install(story, &story.run(&command).with_code(0));
-    assert_complete(story);
+    assert_complete(story, &SPARED);
+}
+
+pub fn names_the_pods_that_it_spares(story: &Story) {
+    save_the_old_state(story);
+    let plan = story.operator.desk.run(&["ca", "rotate", "--round", "trust", "--dry-run"], &story.file()).with_code(0);
+    workloads::assert_named(&plan.said, &SPARED);
+    for round in ["trust", "switch"] {
+        install(story, &story.run(&["ca", "rotate", "--round", round]).with_code(0));
+        assert_paused_after(story, round);
+    }
+}
+
+/// The operator restarts the application with the local volume, and accepts that the others lose the API.
+pub fn drops_the_old_keys_when_the_operator_has_decided(story: &Story) {
+    let drop = ["ca", "rotate", "--round", "drop"];
+    let before = (cas::on_nodes(&story.lab), workloads::containers(story));
+    workloads::assert_named(&story.run(&drop).with_code(4).said, &SPARED);
+    assert_eq!((cas::on_nodes(&story.lab), workloads::containers(story)), before);
+
+    story.lab.allow(Loss::PodOf("ledger"));
+    let others: Vec<_> = SPARED.into_iter().filter(|name| *name != "ledger").collect();
+    let [restarted, accepted] = [&["ledger"][..], &others].map(workloads::selection);
+    story.run(&[&drop[..], &["--restart", &restarted, "--accept-old-ca", &accepted]].concat()).with_code(0);
+    assert_complete(story, &others);
 }

@@ -1,4 +1,4 @@
-//! The stories and their parts. Open connections hide mistakes, so each story reboots all hosts after its changes.
+//! The stories and their parts. Open connections hide mistakes, so most stories reboot all hosts after their changes.
 
 use super::{ending, extension, moves, rotation, sans, story::Story};
 use crate::{
@@ -20,6 +20,9 @@ const TRUST: Part = Part { name: "trust", tell: |story| rotation::trusts_the_new
 const SWITCH: Part = Part { name: "switch", tell: rotation::switches_from_another_jump_host_despite_a_crash };
 const DROP: Part = Part { name: "drop", tell: rotation::drops_the_old_keys };
 const ROTATE: Part = Part { name: "rotate", tell: |story| rotation::runs_in_one_command(story) };
+const OVERLAP: Part = Part { name: "overlap", tell: |story| rotation::names_the_pods_that_it_spares(story) };
+const DECIDE: Part =
+    Part { name: "decide", tell: |story| rotation::drops_the_old_keys_when_the_operator_has_decided(story) };
 const MOVE: Part = Part { name: "move", tell: moves::the_first_master_moves };
 const MOVE_BY_ADDRESS: Part = Part { name: "move", tell: moves::the_new_address_is_enough };
 const MOVE_ALL: Part = Part { name: "move-all", tell: moves::all_masters_move_despite_a_crash };
@@ -42,6 +45,12 @@ fn tell(layout: &[&str], all: &[Part]) {
 #[ignore = "another cluster; tests/lab/run --all-faults"]
 fn rotation_on_kubeadm_with_addons() {
     tell(&["--kubeadm", "--production", "--addons", "--bare", "1"], &[SAN, TRUST, SWITCH, DROP, REBOOT, ADD]);
+}
+
+#[test]
+#[ignore = "another cluster; tests/lab/run --all-faults"]
+fn applications_survive_an_extension_and_a_rotation() {
+    tell(&["--kubeadm", "--bare", "0"], &[EXTEND, OVERLAP, DECIDE]);
 }
 
 #[test]

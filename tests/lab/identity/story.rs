@@ -1,6 +1,8 @@
 //! What the parts of a story share. Their files are in the lab's state directory, so a later process can run the next part.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
 
 use crate::{
     banister::Ran,
@@ -76,6 +78,15 @@ impl Story {
     /// The output of a script on each master.
     pub fn on_masters(&self, script: &str) -> Vec<String> {
         self.lab.masters.iter().map(|master| self.lab.on(&master.name, script)).collect()
+    }
+
+    /// What `banister check` reports with this code, or null.
+    pub fn finding(&self, code: &str, file: &Path) -> Value {
+        let out = self.operator.command(&["check", "-o", "json"]).arg(file).output().expect("banister");
+        let result: Value =
+            serde_json::from_slice(&out.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&out.stderr)));
+        let findings = result["findings"].as_array().expect("findings");
+        findings.iter().find(|found| found["code"] == code).cloned().unwrap_or_default()
     }
 
     pub fn assert_healthy(&self) {

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::score::Trial;
 use crate::{
+    applications::Loss,
     banister::{BINARY, Desk},
     hosts::{Lab, say, text},
 };
@@ -70,6 +71,12 @@ impl Bench {
 
     /// Returns the patterns of the findings that would name the causes.
     fn cause(&self, host: &str, outage: &str) -> Vec<Regex> {
+        if ["move-data", "delete-wal", "delete-database"].iter().any(|fault| outage.contains(fault)) {
+            self.lab.allow(Loss::EmptyApi);
+        }
+        if outage.contains("delete-node") && host == self.lab.masters[0].name {
+            self.lab.allow(Loss::Node);
+        }
         let mut patterns = Vec::new();
         for fault in outage.split('+') {
             if fault == "reboot" {

@@ -75,7 +75,7 @@ fn compare(lab: &Lab, practice: &Practice, script: &str) -> Vec<String> {
 
 #[test]
 fn the_practice_shell_prints_what_the_real_tools_print() {
-    let lab = Lab::fresh(&["--kubeadm", "--masters", "1", "--bare", "0", "--workers", "0"]);
+    let lab = Lab::without_applications(&["--kubeadm", "--masters", "1", "--bare", "0", "--workers", "0"]);
     lab.on("master01", "cp /proc/$(pgrep -x etcd)/root/usr/local/bin/etcd?tl /usr/local/bin/");
     let practice = simulated_master();
     let differences = ["healthy.txt", "broken.txt"].map(|script| compare(&lab, &practice, script)).concat();

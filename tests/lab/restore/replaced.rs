@@ -6,6 +6,7 @@ use banister::backups;
 
 use super::judge::{RESTORE, assert_a_pod_starts, kubectl, master_roles, wait_for_api};
 use crate::{
+    applications::Loss,
     discover::Operator,
     hosts::{Host, Lab, say, text, wait_for},
     masters,
@@ -109,6 +110,7 @@ fn the_only_master_is_rebuilt_at_its_address_under_a_new_name() {
     let new = Host { address: lab.masters[0].address, ..lab.new_masters[0].clone() };
     let roles = master_roles(&lab, &lab.masters[0]).replace("master01", &new.name);
     back_up(&operator);
+    lab.allow(Loss::Host);
     masters::rebuild_the_first(&lab, &operator, &new.name);
     masters::delete_old_entries(&operator);
     operator.desk.run(&RESTORE, "prod".as_ref()).with_code(0);

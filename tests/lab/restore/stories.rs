@@ -2,6 +2,7 @@
 
 use super::judge::{BOTH_OFF, Data, RESTORE, assert_a_pod_starts, etcdctl, kubectl, restore, snapshot, wait_for_api};
 use crate::{
+    applications::Loss,
     banister::Desk,
     discover::Operator,
     hosts::{Host, Lab, say},
@@ -43,6 +44,7 @@ fn an_older_snapshot_is_undone(lab: &Lab, desk: &Desk, snapshot: &str) {
 
 /// etcd can start empty after that, so the restore needs its flag.
 pub fn destroy_data(lab: &Lab, members: &[Host]) {
+    lab.allow(Loss::EmptyApi);
     for member in members {
         lab.on(&member.name, "pkill -STOP -x etcd; rm -rf /var/lib/etcd/{member,wal}");
     }

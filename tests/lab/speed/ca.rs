@@ -9,7 +9,8 @@ use crate::{
 #[test]
 #[ignore = "a benchmark; tests/lab/run --all-faults"]
 fn the_cas_are_extended_and_rotated() {
-    let lab = Lab::fresh(&["--kubeadm", "--bare", "0", "--workers", "1"]);
+    // The scripts restart all pods.
+    let lab = Lab::without_applications(&["--kubeadm", "--bare", "0", "--workers", "1"]);
     let operator = masters::operator(&lab);
     let compare = |what: &str, command: &[&str], script: &str, arguments: &[&str]| {
         let took = operator.desk.run(&[command, &APPROVED[..]].concat(), "prod".as_ref()).with_code(0).took;
