@@ -13,7 +13,8 @@ use std::{
 use tokio::net::lookup_host;
 
 use super::{
-    commands::no_tui::{Console, asker, print_messages},
+    commands::no_tui::{Console, asker},
+    output::print_messages,
     paths,
     session::{Hosts, Session},
     target,
@@ -53,14 +54,11 @@ pub(super) fn save(cluster: &Cluster, to: &Path, console: &Console) -> Result<()
     })?;
     console.mention(tr!("[check] saved as {path}", path = path.display()));
     if let Some(hosts) = unconfirmed_masters(cluster) {
-        eprintln!(
-            "{}",
-            tr!(
-                "[check] these masters could not be confirmed through etcd: {hosts}; delete any incorrect \
+        print_messages([tr!(
+            "[check] these masters could not be confirmed through etcd: {hosts}; delete any incorrect \
                  entries from the file",
-                hosts
-            )
-        );
+            hosts
+        )]);
     }
     Ok(())
 }

@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use super::output::print_error;
+
 /// Exit code for invalid input or usage.
 pub const BAD_INPUT: u8 = 2;
 
@@ -10,6 +12,6 @@ pub type Code = Result<u8, u8>;
 
 /// Prints an error and returns the exit code for invalid input.
 pub fn bad_input(error: impl Display) -> u8 {
-    eprintln!("banister: {error}");
+    print_error(error);
     BAD_INPUT
 }

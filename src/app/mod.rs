@@ -10,6 +10,7 @@ mod host_names;
 mod inventory;
 mod mistakes;
 mod options;
+mod output;
 mod paths;
 mod session;
 mod start;

@@ -2,36 +2,43 @@
 
 use std::process::ExitCode;
 
-use super::{cli, commands::dispatch::dispatch, debug, exit::bad_input};
+use rustix::process::{DumpableBehavior, set_dumpable_behavior};
+
+use super::{
+    cli,
+    commands::dispatch::dispatch,
+    debug,
+    exit::{Code, bad_input},
+    output::{self, print_error, print_messages},
+};
+use crate::engine::Outcome;
 
 /// Runs the program and returns its exit code (see `docs/files.md`).
 pub fn main() -> ExitCode {
+    // Keys and passwords are in memory: no core dump, and no other program of this user may read them there.
+    if let Err(e) = set_dumpable_behavior(DumpableBehavior::NotDumpable) {
+        print_error(e);
+    }
     if let Some(code) = crate::remote::ssh::askpass() {
         return code;
     }
     if let Err(e) = color_eyre::install() {
-        eprintln!("banister: {e}");
+        print_error(e);
     }
-    let cli = match cli::read() {
-        Ok(cli) => cli,
-        Err(e) => return ExitCode::from(bad_input(e)),
-    };
-    let log = match debug::start(cli.debug) {
-        Ok(log) => log,
-        Err(e) => return ExitCode::from(bad_input(e)),
-    };
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(e) => {
-            eprintln!("{}", tr!("banister: cannot start: {e}", e));
-            return ExitCode::FAILURE;
-        }
-    };
-    let (Ok(code) | Err(code)) = runtime.block_on(dispatch(cli));
+    let (Ok(code) | Err(code)) = run();
+    ExitCode::from(output::finish(code))
+}
+
+fn run() -> Code {
+    let cli = cli::read()?;
+    let log = debug::start(cli.debug).map_err(bad_input)?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(|e| {
+        print_messages([tr!("banister: cannot start: {e}", e)]);
+        Outcome::Failed.code()
+    })?;
+    let code = runtime.block_on(dispatch(cli));
     // A host that does not respond must not delay the exit.
     runtime.shutdown_timeout(std::time::Duration::from_millis(500));
-    if let Some(path) = log {
-        eprintln!("{}", tr!("banister: debug log: {path}", path = path.display()));
-    }
-    ExitCode::from(code)
+    print_messages(log.map(|path| tr!("banister: debug log: {path}", path = path.display())));
+    code
 }

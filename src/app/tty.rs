@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use secrecy::SecretString;
 use tokio::sync::Mutex;
 
-use super::paths;
+use super::{output::Stream, paths};
 use crate::remote::{Asker, UnknownKey, clean};
 
 /// Asks on the controlling terminal, one question at a time.
@@ -25,7 +25,7 @@ impl Asker for Tty {
             file = paths::known_hosts().display()
         );
         let answer = tokio::task::spawn_blocking(move || {
-            eprint!("{}", clean::text(&question));
+            Stream::Messages.print(clean::text(&question).as_bytes());
             let mut line = String::new();
             std::io::stdin().read_line(&mut line).map(|_| line)
         });

@@ -18,6 +18,6 @@ pub use key::PublicKey;
 pub use lineage::Live;
 pub use list::{Listed, list, remove};
 pub use manifest::{Blob, Certificate, Contents, Entry, Kind, Manifest, Master, Summary};
-pub use read::{Backup, is_backup};
+pub use read::{Backup, LARGEST_PART, is_backup};
 pub use retention::{Retention, assumed_keep, ca_keys};
 pub use write::{Draft, free_space, remove_drafts};

@@ -18,7 +18,7 @@ use super::{
 use crate::{pki::hex, remote::SecretBytes};
 
 /// Limit for each part but the snapshot, in bytes.
-const LARGEST_PART: u64 = 16 << 20;
+pub const LARGEST_PART: u64 = 32 << 20;
 
 /// Tells a backup from an etcd snapshot, by its first bytes.
 pub fn is_backup(path: &Path) -> bool {

@@ -143,7 +143,7 @@ pub fn remove_drafts(dir: &Path) -> Result<(), BackupError> {
 /// Bytes that are free in `dir` after [`remove_drafts`]. Fails if this user can neither write nor create it.
 pub fn free_space(dir: &Path) -> Result<u64, BackupError> {
     let read = || {
-        let nearest = dir.ancestors().find(|dir| dir.exists()).unwrap_or(dir);
+        let nearest = dir.ancestors().find(|dir| dir.symlink_metadata().is_ok()).unwrap_or(dir);
         let disk = rustix::fs::fstatvfs(tempfile::tempfile_in(nearest)?)?;
         let in_drafts: u64 = drafts(dir).filter_map(|path| Some(path.metadata().ok()?.len())).sum();
         Ok(disk.f_bavail.saturating_mul(disk.f_frsize).saturating_add(in_drafts))

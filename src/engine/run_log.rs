@@ -277,6 +277,13 @@ impl RunLog {
         }
         Ok(lines)
     }
+
+    /// The lines that are still readable in a run log that [`Self::read`] refuses.
+    pub fn salvage(path: &Path) -> Vec<Line> {
+        let texts = File::open(path).into_iter().flat_map(|file| BufReader::new(file).split(b'\n'));
+        let lines = texts.map_while(Result::ok).filter_map(|text| serde_json::from_slice::<Line>(&text).ok());
+        lines.filter(|line| line.v <= VERSION).collect()
+    }
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Findings about etcd that need further reads: whether all voters have the same data, and whether a learner was forgotten.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use super::{Code, Finding, Observed, Severity, show::bytes};
+use super::{Checked, Code, Finding, Observed, Severity, show::bytes};
 use crate::{
     cluster::{Cluster, backup_name},
     remote::{
@@ -35,10 +35,19 @@ pub fn has_comparable_hashes(seen: &Membership) -> bool {
     lowest >= Some(Version(3, 3, 0)) && statuses.all(|status| Version::parse(&status.version) == lowest)
 }
 
-/// Compares nothing while a member is down, which has its own finding: each round would wait for it.
+/// Says why it has not compared the data, unless there is only one voter to ask.
 pub(super) async fn compare_hashes(cluster: &Cluster, seen: &Membership, etcd: &EtcdLook) -> Option<Finding> {
-    if seen.voters().total < 2 || !seen.members.iter().all(Member::in_quorum) || !has_comparable_hashes(seen) {
+    if seen.members.iter().filter(|member| !member.learner && member.in_quorum()).count() < 2 {
         return None;
+    }
+    if !has_comparable_hashes(seen) {
+        let why = trs!("the members run different versions of etcd, or one older than 3.3");
+        return Some(Finding { fix: tr!("Upgrade all members to the same version."), ..not_compared(why) });
+    }
+    // Each round would wait for that member.
+    if !seen.members.iter().all(Member::in_quorum) {
+        let why = trs!("not all members are healthy");
+        return Some(Finding { fix: tr!("Check again when all members are healthy."), ..not_compared(why) });
     }
     let size = seen
         .members
@@ -59,6 +68,27 @@ pub(super) async fn compare_hashes(cluster: &Cluster, seen: &Membership, etcd: &
         Ok(Ok(hashes)) => differing_hashes(&hashes),
         Ok(Err(error)) => Some(not_compared(&error.to_string())),
         Err(_) => Some(not_compared(trs!("no response"))),
+    }
+}
+
+impl Checked {
+    /// Compares the data of the voters that respond, whatever its size, if the preflight check has not done so.
+    pub async fn compare_data(&mut self) {
+        let is_open = |finding: &Finding| finding.code == Code::EtcdHashesUnknown;
+        let Some(note) = self.observed.findings.iter().find(|finding| is_open(finding)) else { return };
+        let (Some(etcd), Ok(seen)) = (&self.etcd, &self.observed.etcd) else { return };
+        let warning = |note| Some(Finding { severity: Severity::Warn, ..note });
+        let result = if has_comparable_hashes(seen) {
+            match etcd.same_hash().await {
+                Ok(hashes) => differing_hashes(&hashes),
+                Err(error) => warning(not_compared(&error.to_string())),
+            }
+        } else {
+            warning(note.clone())
+        };
+        let findings = &mut Arc::make_mut(&mut self.observed).findings;
+        findings.retain(|finding| !is_open(finding));
+        findings.extend(result);
     }
 }
 

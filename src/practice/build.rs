@@ -214,7 +214,11 @@ pub fn cluster_of(scenario: &Scenario, options: Options) -> Result<Cluster, Scen
     // Advice names a scenario file by this path, which every command accepts.
     let is_file = Path::new(&scenario.name).extension().is_some_and(|e| e == "yaml" || e == "yml");
     let path = if is_file { format!("practice:{}", scenario.name) } else { format!("practice/{}.yaml", scenario.name) };
-    let cluster = file::parse(&text, Path::new(&path), None).map_err(|e| wrong(e.to_string()))?;
+    // The line numbers belong to the generated text, not to the scenario file.
+    let cluster = file::parse(&text, Path::new(&path), None).map_err(|errors| {
+        let problems: Vec<_> = errors.problems.iter().map(|one| format!("{}; {}", one.what, one.fix)).collect();
+        wrong(problems.join("\n"))
+    })?;
     Ok(cluster.adding(|node| scenario.new.iter().any(|new| new == node.name.as_str())))
 }
 

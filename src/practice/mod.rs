@@ -23,6 +23,7 @@ pub mod pki;
 mod remote;
 mod roster;
 pub mod scenario;
+mod scenario_file;
 pub mod shell;
 mod template;
 pub mod tls;

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 use serde::{Deserialize, de::DeserializeOwned};
 
 use super::{balancers::VirtualIp, faults::Fault, roster::Group};
-use crate::{lang::Words, old_names, remote::op::Owner};
+use crate::{cluster::file::FileErrors, lang::Words, old_names, remote::op::Owner};
 
 /// Built-in scenarios by name. The first one is the default.
 const BUILT_IN: [(&str, &str); 19] = [
@@ -46,6 +46,8 @@ pub enum ScenarioError {
         /// Parser message with line and column.
         why: String,
     },
+    #[error(transparent)]
+    File(#[from] FileErrors),
     #[error("{}", tr!("{name}: `cluster` is not a valid cluster file: {why}", name, why))]
     Cluster { name: String, why: String },
     #[error("{}", tr!("{name}: unknown host {host}; use a host from `cluster`", name, host))]
@@ -242,9 +244,7 @@ impl Scenario {
             let known = Self::names().collect::<Vec<_>>().join(", ");
             return Err(ScenarioError::Unknown { name: name.to_owned(), known });
         }
-        let read = std::fs::read_to_string(name);
-        let text = read.map_err(|e| ScenarioError::Unreadable { path: name.to_owned(), why: e.to_string() })?;
-        Self::parse(name, &text)
+        super::scenario_file::load(name)
     }
 
     /// Whether its faults take half of the members, or more.

@@ -2,8 +2,10 @@
 
 use std::{num::NonZeroUsize, path::PathBuf};
 
+use futures::future::BoxFuture;
+
 use super::{
-    Nature, Procedure, Profile, Steps, Urgency,
+    Examination, Nature, Procedure, Profile, Steps, Urgency, Workplace,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
@@ -11,7 +13,7 @@ use crate::{
     backups::PublicKey,
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{About, Phase},
-    inspect::{Code, Finding, Remedy, Severity},
+    inspect::{Checked, Code, Finding, Remedy, Severity},
     steps::{
         Ctx,
         backup::{
@@ -72,6 +74,14 @@ impl Procedure for BackUp {
             remedy: Some(Remedy::BackUp),
             ..Profile::new(clean::PROCEDURE, trs!("Back up the cluster"))
         }
+    }
+
+    /// The snapshot comes from one member, so the others must have the same data.
+    fn examine<'a>(&'a self, checked: &'a mut Checked, _: &'a Workplace) -> BoxFuture<'a, Examination> {
+        Box::pin(async move {
+            checked.compare_data().await;
+            Examination::default()
+        })
     }
 
     fn steps(&self, cx: &Ctx, steps: &mut Steps) {

@@ -187,6 +187,24 @@ pub fn undo_phase(word: &str) -> Option<Phase> {
     find(word)?.undo
 }
 
+/// Whether a step in a run log only saves or tests copies, and leaves the cluster as it is.
+pub(super) fn only_prepares(step: &str) -> bool {
+    let Some(About { kind, .. }) = step.split('@').next().and_then(about) else { return false };
+    kind.starts_with("backup.") || [defrag::snapshot::EXTERNAL.kind, restore::prepare::ABOUT.kind].contains(kind)
+}
+
+/// Whether a kind of step writes to the cluster's directory on this machine.
+pub(super) fn saves_locally(about: &About) -> bool {
+    let kinds = [
+        &backup::external::ABOUT,
+        &backup::save::ABOUT,
+        &backup::snapshot::ABOUT,
+        &defrag::snapshot::EXTERNAL,
+        &transition::record::FINISH,
+    ];
+    kinds.iter().any(|known| known.kind == about.kind)
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;

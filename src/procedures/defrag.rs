@@ -1,10 +1,11 @@
-//! Frees up space in etcd: snapshot, compaction, defragmentation, and only then the alarm. No step has an undo, so
-//! `banister undo` still reverses the change before it.
+//! Frees up space in etcd: snapshot, compaction, defragmentation, and only then the alarm. No step has an undo.
 
 use std::{sync::Arc, time::Duration};
 
+use futures::future::BoxFuture;
+
 use super::{
-    Procedure, Profile, Steps, Urgency,
+    Examination, Procedure, Profile, Steps, Urgency, Workplace,
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
@@ -12,7 +13,7 @@ use crate::{
     actions::alarm::TestWrites,
     cluster::{BackupName, Cluster},
     engine::{About, Phase},
-    inspect::{Code, Database, Finding, Remedy, Severity},
+    inspect::{Checked, Code, Database, Finding, Remedy, Severity},
     remote::etcd::Membership,
     steps::{
         Ctx,
@@ -29,11 +30,13 @@ pub struct Defrag {
     pub all: bool,
     /// Time for which a cleared alarm must stay off.
     pub watch_seconds: u16,
+    /// Whether it runs on a version of etcd whose data a crash during the defragmentation can corrupt.
+    pub accepts_corruption_risk: bool,
 }
 
 impl Default for Defrag {
     fn default() -> Self {
-        Self { all: false, watch_seconds: 60 }
+        Self { all: false, watch_seconds: 60, accepts_corruption_risk: false }
     }
 }
 
@@ -44,6 +47,14 @@ impl Procedure for Defrag {
             remedy: Some(Remedy::Defrag),
             ..Profile::new("defrag", trs!("Free up space in etcd"))
         }
+    }
+
+    /// A compaction deletes the history that shows which member has the right data.
+    fn examine<'a>(&'a self, checked: &'a mut Checked, _: &'a Workplace) -> BoxFuture<'a, Examination> {
+        Box::pin(async move {
+            checked.compare_data().await;
+            Examination::default()
+        })
     }
 
     fn steps(&self, cx: &Ctx, steps: &mut Steps) {
@@ -57,7 +68,7 @@ impl Procedure for Defrag {
                 steps.phase(Phase::BACKUP).on_cluster(snapshot::OnMaster(work.clone()));
             }
             steps.phase(DEFRAGMENT).on_cluster(compact::CompactHistory(work.clone()));
-            steps.on_cluster(members::Defragment(work.clone()));
+            steps.on_cluster(members::Defragment { work: work.clone(), accepts_risk: self.accepts_corruption_risk });
         } else if cx.observed.etcd.as_ref().is_ok_and(is_fine) {
             return;
         }

@@ -41,7 +41,7 @@ macro_rules! procedures {
 // In the order of the menu. Add new ones at the end: operators know the others by their digits.
 procedures! {
     Renew,
-    Undo,
+    Rollback,
     Masters,
     Defrag,
     Restore,
@@ -59,8 +59,13 @@ procedures! {
 impl Goal {
     /// The procedure that has created a backup directory.
     pub(super) fn of_backup(name: &str) -> Self {
-        let id = BackupName::parse(name).map(|name| name.procedure);
-        Self::all().into_iter().find(|goal| Some(goal.id()) == id.as_deref()).unwrap_or_default()
+        Self::of_known_backup(name).unwrap_or_default()
+    }
+
+    /// `None` if the name of the directory does not tell.
+    pub(super) fn of_known_backup(name: &str) -> Option<Self> {
+        let id = BackupName::parse(name)?.procedure;
+        Self::all().into_iter().find(|goal| goal.id() == id)
     }
 }
 

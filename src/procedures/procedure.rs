@@ -34,6 +34,11 @@ pub trait Procedure: Send + Sync {
         None
     }
 
+    /// Why the earlier runs forbid it. It then gets none of their steps.
+    fn objection(&self, _: &History, _: &Cluster) -> Option<Finding> {
+        None
+    }
+
     /// Why its `begun` steps must not be rolled back now, beyond the rules of the guard.
     fn undo_blockers<'a>(&'a self, _: &'a Ctx, _begun: &'a [Begun]) -> BoxFuture<'a, Vec<Finding>> {
         Box::pin(async { Vec::new() })

@@ -10,6 +10,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::{
     Examination, Goal, RunLogs, Steps, backup_dir, catalog,
     history::{Continued, History},
+    local_dir,
 };
 use crate::{
     actions::{Lease, lock::Claim},
@@ -72,6 +73,7 @@ pub struct Prepared {
     /// Of the runs that this one continues.
     ledger: Ledger,
     earlier: Vec<Begun>,
+    objection: Option<Finding>,
     advisor: Option<Arc<dyn Advisor>>,
 }
 
@@ -102,6 +104,8 @@ pub async fn prepare(
     // The guard refuses an undo with another cluster's run logs, and says why.
     let mistaken = if procedure.is_undo() { history.mistaken() } else { None };
     let runs = mistaken.map(|foreign| &foreign.runs).or(history.with_backup(&backup_name));
+    let objection = procedure.objection(&history, &cluster);
+    let runs = runs.filter(|_| objection.is_none());
     let Continued { mut ledger, earlier } =
         runs.map(|runs| runs.load(&*workplace.run_logs)).transpose()?.unwrap_or_default();
     if let Some(foreign) = mistaken {
@@ -135,6 +139,7 @@ pub async fn prepare(
         mandate,
         ledger,
         earlier,
+        objection,
         advisor,
     })
 }
@@ -169,8 +174,9 @@ impl Prepared {
         if self.mandate.etcd.is_none() && !self.goal.is_undo() {
             blockers.extend(super::full_etcd::blocker(&self.cx.observed, &self.steps).await);
         }
+        blockers.extend(local_dir::blocker(&self.cx, &self.steps));
         if self.steps.is_empty() {
-            blockers.extend(self.goal.refusal(&self.cx));
+            blockers.extend(self.goal.refusal(&self.cx).or_else(|| self.objection.clone()));
         } else if self.goal.is_undo() {
             blockers.extend(Goal::of_backup(&self.cx.backup_name).undo_blockers(&self.cx, &self.earlier).await);
         }

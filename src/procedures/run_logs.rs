@@ -14,6 +14,11 @@ pub trait RunLogs: Send + Sync {
 
     fn read(&self, name: &Path) -> Result<Vec<Line>, String>;
 
+    /// The readable lines of a run log that [`Self::read`] refuses.
+    fn salvage(&self, _name: &Path) -> Vec<Line> {
+        Vec::new()
+    }
+
     fn create(&self, name: &str) -> Result<RunLog, String>;
 }
 
@@ -36,6 +41,10 @@ impl RunLogs for RunLogDir {
 
     fn read(&self, name: &Path) -> Result<Vec<Line>, String> {
         RunLog::read(name).map_err(|e| e.to_string())
+    }
+
+    fn salvage(&self, name: &Path) -> Vec<Line> {
+        RunLog::salvage(name)
     }
 
     fn create(&self, name: &str) -> Result<RunLog, String> {

@@ -1,4 +1,4 @@
-//! Undoes the latest runs that changed something, from their run logs.
+//! Rolls back a change from its run logs.
 
 use futures::future::BoxFuture;
 
@@ -19,10 +19,22 @@ use crate::{
     steps::{Ctx, copy, etcd, kubeadm},
 };
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Undo;
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum Rollback {
+    /// Rolls back the latest change.
+    #[default]
+    Undo,
+    /// Rolls back the change with this name, and leaves the later ones, which have no rollback.
+    UndoEarlier(String),
+}
 
-impl Procedure for Undo {
+impl Rollback {
+    fn named(&self) -> Option<&str> {
+        if let Self::UndoEarlier(name) = self { Some(name) } else { None }
+    }
+}
+
+impl Procedure for Rollback {
     fn profile(&self) -> Profile {
         Profile { nature: Nature::Undo, ..Profile::new("undo", trs!("Undo the last change")) }
     }
@@ -62,14 +74,18 @@ impl Procedure for Undo {
 
     fn offer(&self, now: &Situation) -> Offer {
         let verdict = now.stopped(self).unwrap_or_else(|| match now.history.undoable {
-            0 => Verdict::No(tr!("nothing to roll back")),
-            steps => Verdict::Possible { note: tr!("{n} step" | "{n} steps" % steps), next: Next::plan(Self) },
+            0 => Verdict::No(now.history.objection.clone().unwrap_or_else(|| tr!("nothing to roll back"))),
+            steps => Verdict::Possible { note: tr!("{n} step" | "{n} steps" % steps), next: Next::plan(Self::Undo) },
         });
         Offer { title: self.profile().title, verdict }
     }
 
     fn continues<'h>(&self, history: &'h History, _: &BackupName) -> Option<&'h Runs> {
-        history.latest()
+        history.for_undo().runs(self.named())
+    }
+
+    fn objection(&self, history: &History, cluster: &Cluster) -> Option<Finding> {
+        history.for_undo().objection(self.named(), cluster)
     }
 
     /// Without run logs, an undo has no steps and creates no directory.

@@ -72,3 +72,8 @@ fn each_help_page_begins_with_valid_examples_and_groups_its_flags() {
         }
     }
 }
+
+#[test]
+fn the_flag_that_needs_a_non_interactive_run_is_named() {
+    assert_has(&exits(&offline(), "apply prod --on-failure=stop", 2).err, &["--on-failure works only"]);
+}

@@ -1,7 +1,10 @@
 //! The command line, as an operator types it. Hosts are simulated, or are local sockets that hang up.
 
+mod local_paths;
 mod masters;
 mod mistakes;
 mod output;
+mod scenario_files;
 mod shell;
 mod unreachable;
+mod unwritable;

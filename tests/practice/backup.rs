@@ -280,3 +280,18 @@ async fn a_backup_has_the_proxies_of_a_master() {
         assert!(backup.masters[0].entries.iter().any(|entry| entry.path.ends_with(name)), "{name}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_large_file_is_saved_if_a_component_needs_it() {
+    let cluster = TestCluster::unchanged("production");
+    let (policy, stray) = ("/etc/kubernetes/audit/policy.yaml", "/etc/kubernetes/images.tar");
+    let text = cluster.practice.read_text(&format!("master01:{policy}")).unwrap() + &"# comment\n".repeat(200_000);
+    for path in [policy, stray] {
+        super::renew_limits::put(&cluster, "master01", path, &text);
+    }
+    let backup = Backup::open(&save(&cluster, BackUp::default()).await.path, None).unwrap();
+    let kind =
+        |path: &str| backup.masters[0].entries.iter().find(|one| one.path == Path::new(path)).map(|one| &one.kind);
+    assert_eq!(kind(policy), Some(&Kind::File(Blob::of(text.as_bytes()))));
+    assert_eq!(kind(stray), None);
+}

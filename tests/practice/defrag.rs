@@ -11,7 +11,7 @@ use std::{
 use async_trait::async_trait;
 use banister::{
     cluster::Thresholds,
-    engine::{Outcome, Phase, blockers_at_start, confirm::Choice},
+    engine::{Outcome, blockers_at_start, confirm::Choice},
     inspect::{Code, Finding, Severity, check},
     practice::{
         Fault, Practice, Scenario,
@@ -21,12 +21,12 @@ use banister::{
         },
         hook::{Hook, Mutation, Reply},
     },
-    procedures::{Defrag, Goal, Masters, Renew},
+    procedures::{Defrag, Goal, Masters, Renew, Repair},
 };
 use etcd_client::proto::PbPutRequest;
 use tokio::sync::Notify;
 
-use super::renew_limits::plan_of;
+use super::{renew_limits::plan_of, restore::outage::Outage};
 use crate::support::harness::{Ran, SPEED, TestCluster};
 
 const CORRUPT: i32 = 2;
@@ -40,7 +40,7 @@ fn defragmented(desk: &TestCluster) -> Vec<u64> {
 }
 
 async fn defrag(desk: &TestCluster) -> Ran {
-    let prepared = desk.prepare(Defrag { all: false, watch_seconds: 4 }, desk.look().await).await;
+    let prepared = desk.prepare(Defrag { watch_seconds: 4, ..Defrag::default() }, desk.look().await).await;
     desk.run(&prepared, &prepared.steps, Choice::Stop).await
 }
 
@@ -158,6 +158,22 @@ async fn the_question_warns_of_a_pause_of_the_api_and_of_an_old_etcd() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_version_that_can_corrupt_its_data_needs_the_risk_to_be_accepted() {
+    let mut outage = Outage::of(&Scenario { etcd: "3.5.5".into(), ..Scenario::find("full-etcd").unwrap() });
+    outage.has_referee = false;
+    outage.assert_blocked(Defrag::default(), "--accept-corruption-risk").await;
+    outage.assert_blocked(Repair::default(), "--accept-corruption-risk").await;
+    outage.run_all(Defrag { accepts_corruption_risk: true, ..Defrag::default() }).await.ends(Outcome::Done);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_large_database_is_not_compacted_while_the_members_differ() {
+    let mut outage = Outage::of(&Scenario::find("full-etcd").unwrap());
+    etcd(&outage.desk.practice, |etcd| etcd.diverged.extend(etcd.leader));
+    outage.assert_blocked(Defrag::default(), "the members have different data").await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn blockers_come_before_the_first_change() {
     let with = |change: fn(&mut Cluster, u64)| {
         let desk = TestCluster::new("full-etcd");
@@ -234,16 +250,6 @@ async fn an_alarm_that_returns_fails_the_run() {
     };
     let (ran, _) = tokio::join!(defrag(&desk), tokio::time::timeout(Duration::from_mins(1), raise));
     assert!(ran.outcome == Outcome::Failed && ran.why.contains("NOSPACE was raised again"), "{}", ran.why);
-}
-
-#[tokio::test(start_paused = true)]
-async fn undo_still_reverses_the_change_before_it() {
-    let desk = TestCluster::new("kubeadm");
-    assert_eq!(desk.add_through(Phase::WORKERS).await.outcome, Outcome::Done);
-    etcd(&desk.practice, |etcd| etcd.fill(DEFAULT_QUOTA));
-    repair(&desk).await;
-    assert_eq!(desk.undo_step().await.outcome, Outcome::Done);
-    assert_eq!(desk.members().await.members.len(), 3);
 }
 
 async fn severity(desk: &TestCluster, code: Code, thresholds: Thresholds) -> Option<Severity> {

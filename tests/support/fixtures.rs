@@ -559,7 +559,7 @@ fn start() -> Start {
         name: name.into(),
         state: (worst, words.into()),
         checked: Some(START - 300),
-        history: Summary { undoable: 9, stopped },
+        history: Summary { undoable: 9, objection: None, stopped },
     };
     let lesson = |name: &str, points| Lesson { name: name.into(), title: name.into(), points };
     Start {

@@ -600,6 +600,8 @@
 "the apiserver has not become ready with the restored data yet": "apiserver 使用恢复的数据后尚未就绪"
 "once the API is ready, you cannot roll back the restore": "API 就绪后，将无法回滚本次恢复"
 "the restored data has no node for {hosts}: restart kubelet there": "恢复的数据中没有 {hosts} 的节点：在那里重启 kubelet"
+"A member with inconsistent data gives clients wrong results, and has to be replaced.": "数据不一致的成员会向客户端返回错误的结果，必须替换。"
+"Upgrade etcd first, or run `banister defrag {cluster} --accept-corruption-risk`, which saves a snapshot before it starts and compares the members' data afterward.": "先升级 etcd，或运行 `banister defrag {cluster} --accept-corruption-risk`；该命令会先保存快照，结束后再比较各成员的数据。"
 "if etcd {version} crashes during a defragmentation, its data may become inconsistent; 3.5.6 fixes this": "etcd {version} 如果在整理碎片时崩溃，数据可能不一致；3.5.6 已修复"
 "cannot log in to {names}: check that the disk has space for a second copy of the database": "无法登录 {names}：确认磁盘能容纳数据库的第二份副本"
 "each member accepts writes, and no alarm is active": "每个成员都接受写入，且没有告警"

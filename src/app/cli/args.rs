@@ -4,12 +4,13 @@ use std::path::PathBuf;
 
 use clap::{
     ArgGroup, Args, Parser, Subcommand, ValueEnum,
-    builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
+    builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser},
 };
 
 use super::{
     backup::{BackupAges, BackupArgs},
     batches::BatchArgs,
+    local_path::LocalPath,
     pace::PaceArgs,
 };
 use crate::{
@@ -18,7 +19,7 @@ use crate::{
     inspect::Severity,
     lang::{self, Lang},
     old_names,
-    procedures::{Renew, Task},
+    procedures::{Renew, Rollback, Task},
     ui::{
         Theme,
         theme::{Background, Colors, Signs},
@@ -147,13 +148,13 @@ pub struct CheckArgs {
     #[arg(long, short)]
     pub quiet: bool,
     /// Write the metrics of -o prometheus to this file, replacing its contents
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = LocalPath)]
     pub textfile: Option<PathBuf>,
     /// Exit with code 4 if a finding is at least this severe
     #[arg(long, value_name = "SEVERITY", default_value = "blocker")]
     pub fail_on: FailOn,
     /// Save the cluster discovered from an address or inventory to a new FILE, or under a NAME for `banister check NAME`
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = LocalPath)]
     pub save: Option<PathBuf>,
     #[command(flatten)]
     pub thresholds: super::thresholds::ThresholdArgs,
@@ -229,7 +230,7 @@ pub struct RunArgs {
     #[arg(long, value_name = "ACTION", requires = NO_SCREEN, default_value = "undo")]
     pub on_failure: OnFailure,
     /// Record the screen to a new file (asciicast v2, without keystrokes)
-    #[arg(long, value_name = "FILE", conflicts_with = NO_SCREEN)]
+    #[arg(long, value_name = "FILE", value_parser = LocalPath, conflicts_with = NO_SCREEN)]
     pub record: Option<PathBuf>,
     /// Require a second person to approve quorum changes with `banister approve`
     #[arg(long, conflicts_with = NO_SCREEN)]
@@ -273,7 +274,7 @@ pub struct PracticeArgs {
     #[arg(long)]
     pub fast: bool,
     /// Number of workers [default: from the scenario]
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(..=10_000))]
     pub workers: Option<usize>,
     /// Seed for the simulation and for --random: the same seed gives the same drill
     #[arg(long, value_name = "N")]
@@ -298,6 +299,9 @@ impl PracticeArgs {
 pub struct UndoArgs {
     /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
     pub file: PathBuf,
+    /// Roll back this earlier change, although the changes after it have no rollback; `undo` prints its name
+    #[arg(long, value_name = "NAME")]
+    pub change: Option<String>,
     #[command(flatten)]
     pub batches: BatchArgs,
     #[command(flatten)]
@@ -307,6 +311,12 @@ pub struct UndoArgs {
     /// Take over an expired cluster lock without asking (with --no-tui)
     #[arg(long, requires = NO_SCREEN)]
     pub take_over_lock: bool,
+}
+
+impl UndoArgs {
+    pub(in crate::app) fn task(&self) -> Task {
+        Task::whole(self.change.clone().map_or(Rollback::Undo, Rollback::UndoEarlier))
+    }
 }
 
 #[derive(Debug, Args)]

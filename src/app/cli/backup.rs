@@ -4,7 +4,7 @@ use std::{io::IsTerminal, num::NonZeroUsize, path::PathBuf};
 
 use clap::Args;
 
-use super::{NoTui, pace::PaceArgs};
+use super::{NoTui, local_path::LocalPath, pace::PaceArgs};
 use crate::{backups::PublicKey, engine::Risk, inspect::backup::Limits, procedures::BackUp};
 
 #[derive(Debug, Args)]
@@ -13,7 +13,7 @@ pub struct BackupArgs {
     #[arg(required_unless_present = "verify")]
     pub file: Option<PathBuf>,
     /// Directory to save the backup in, instead of ~/.local/share/banister/CLUSTER
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", value_parser = LocalPath)]
     pub to: Option<PathBuf>,
     /// Number of backups of this cluster to keep in that directory [default: the last number used there, or 7]
     #[arg(long, value_name = "N")]

@@ -19,6 +19,9 @@ pub struct DefragArgs {
     /// Defragment all members, even if that frees up little space
     #[arg(long)]
     pub all: bool,
+    /// Defragment even on etcd 3.5.0 to 3.5.5, where a crash during it can corrupt a member's data
+    #[arg(long)]
+    pub accept_corruption_risk: bool,
     /// How long to watch whether a cleared alarm returns
     #[arg(long, value_name = "SECONDS", default_value_t = Defrag::default().watch_seconds)]
     pub watch: u16,
@@ -31,6 +34,8 @@ pub struct DefragArgs {
 
 impl DefragArgs {
     pub(in crate::app) fn task(&self) -> Task {
-        Task { goal: Defrag { all: self.all, watch_seconds: self.watch }.into(), stop_after: self.run.stop_after }
+        let defrag =
+            Defrag { all: self.all, watch_seconds: self.watch, accepts_corruption_risk: self.accept_corruption_risk };
+        Task { goal: defrag.into(), stop_after: self.run.stop_after }
     }
 }

@@ -9,6 +9,7 @@ mod groups;
 mod help;
 mod identity;
 mod line;
+mod local_path;
 mod masters;
 mod old_arguments;
 mod old_report;

@@ -37,6 +37,10 @@ const FLAG_HABITS: &[(&[&str], &[&str])] = &[
     (&["--json"], &["-o", "json"]),
 ];
 
+/// The flags that need `--no-tui`, or a flag that implies it.
+const NON_INTERACTIVE: [&str; 6] =
+    ["--auto-approve", "--on-failure", "--powered-off", "--take-over-lock", "--verbose", "-v"];
+
 /// The error for a word that resembles a command, or that other tools use for one.
 pub fn unknown_command(word: &str) -> Option<String> {
     let program = Cli::command();
@@ -68,8 +72,10 @@ pub(super) fn explain(error: &clap::Error) -> Option<String> {
         return unknown_command(first).or_else(|| command_first(&line));
     }
     if error.kind() == ErrorKind::MissingRequiredArgument {
-        let problem = trs!("one of these flags works only in a non-interactive run");
-        return completed(line).map(|line| line.suggested(problem));
+        let flag =
+            line.0.iter().filter_map(|word| word.split('=').next()).find(|word| NON_INTERACTIVE.contains(word))?;
+        let problem = tr!("{flag} works only in a non-interactive run", flag);
+        return completed(line).map(|line| line.suggested(&problem));
     }
     let rejected = error.get(ContextKind::InvalidArg)?.to_string();
     if ["-i", "--inventory"].contains(&rejected.as_str()) && error.kind() == ErrorKind::UnknownArgument {

@@ -4,7 +4,11 @@
 use std::io::{BufRead, Write};
 
 use crate::{
-    app::{cli::ApproverArgs, exit::Code},
+    app::{
+        cli::ApproverArgs,
+        exit::Code,
+        output::{Stream, print_error},
+    },
     cluster::HostName,
     engine::{approval::Pairing, texts},
     procedures::{catalog, operator_name},
@@ -18,10 +22,10 @@ const COLUMNS: usize = 78;
 pub fn run(args: &ApproverArgs) -> Code {
     let name = args.name.clone().unwrap_or_else(operator_name);
     let pairing = Pairing::new(&name).map_err(|e| {
-        eprintln!("banister: {e}");
+        print_error(e);
         1
     })?;
-    talk(&pairing, &mut std::io::stdin().lock(), &mut std::io::stdout().lock());
+    talk(&pairing, &mut std::io::stdin().lock(), &mut Stream::Output);
     Ok(0)
 }
 
@@ -29,8 +33,7 @@ pub fn run(args: &ApproverArgs) -> Code {
 fn talk(pairing: &Pairing, input: &mut impl BufRead, output: &mut impl Write) {
     let mut say = |text: String| {
         let lines: Vec<String> = text.lines().map(|line| textwrap::fill(line, COLUMNS)).collect();
-        // Ignore errors: the output may be closed.
-        let _ = writeln!(output, "{}", lines.join("\n")).and_then(|()| output.flush());
+        Stream::Output.note(writeln!(output, "{}", lines.join("\n")));
     };
     say(tr!(
         "You approve quorum changes as {name}. Type this line into the operator's terminal yourself. It is valid until you quit here:\n\n    {line}\n",

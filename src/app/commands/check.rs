@@ -7,12 +7,13 @@ use std::{
     path::Path,
 };
 
-use super::no_tui::{Console, check, print_lines};
+use super::no_tui::{Console, check};
 use crate::{
     app::{
         cli::{CheckArgs, CheckFormat},
         exit::Code,
         options::Printing,
+        output::print_lines,
         paths,
         session::Hosts,
         tui::welcome,

@@ -24,7 +24,7 @@ use crate::{
     cluster::{Cluster, Evictions, file},
     lang,
     practice::{Options, Scenario, build},
-    procedures::{Goal, Masters, Task, Undo},
+    procedures::{Goal, Masters, Task},
     ui::{Place, Theme},
 };
 
@@ -125,6 +125,9 @@ async fn run_on_scenario(command: Command, mut scenario: Scenario, theme: Theme,
         scenario = scenario.unchanged();
     }
     match &command {
+        Command::Undo(UndoArgs { change: Some(_), .. }) => {
+            return Err(console.bad_input(trs!("a practice cluster has only one change to roll back; omit --change")));
+        }
         Command::Undo(args) => return practice::run(&PracticeArgs::undo(scenario.name, args), theme, console).await,
         Command::Report(args) => return practice::report(&scenario, args),
         Command::Backup(args) => return backup::simulate(&scenario, args, theme, console).await,
@@ -171,7 +174,7 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
         }
         Command::Undo(args) => {
             let flags = args.no_tui.flags(OnFailure::Stop, args.take_over_lock);
-            run_steps(hosts, Task::whole(Undo), flags, args.pace.extras(theme), console).await
+            run_steps(hosts, args.task(), flags, args.pace.extras(theme), console).await
         }
         Command::Restore(args) => {
             let extras = Extras { powered_off: args.powered_off.clone(), ..args.run.extras(theme) };

@@ -1,11 +1,12 @@
 //! `banister plan` and `--dry-run`. They change nothing.
 
-use super::no_tui::{Console, check, print_lines, start_from};
+use super::no_tui::{Console, check, start_from};
 use crate::{
     actions::ActionError,
     app::{
         cli::Format,
         options::Stdout,
+        output::print_lines,
         session::{Hosts, Session, Start},
     },
     engine::{Ending, Outcome, PhasedStep, Probe, event::StepInfo, questions::foresee},

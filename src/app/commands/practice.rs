@@ -15,6 +15,7 @@ use crate::{
         exit::{Code, bad_input},
         mistakes,
         options::Flags,
+        output::print_error,
         paths::Home,
         session::{Hosts, Session},
         tui::{self, Visit},
@@ -57,7 +58,7 @@ pub async fn run(args: &PracticeArgs, theme: Theme, console: &Console) -> Code {
     if args.undo {
         console.say([tr!("[practice] adding the new masters first, so that there is a change to roll back")]);
         add_masters(&practice, &hosts, &task, speed).await.map_err(|why| {
-            eprintln!("banister: {}", tr!("cannot add masters to the practice cluster: {why}", why));
+            print_error(tr!("cannot add masters to the practice cluster: {why}", why));
             console.end(Outcome::Failed.because(why))
         })?;
         task = Task::whole(Undo);
@@ -89,7 +90,7 @@ fn goal_of(scenario: &str) -> Goal {
         }
         Ok(Scenario { certificates_last: Some(_), .. }) => Renew::ALL.into(),
         Ok(Scenario { faults, .. }) if faults.contains(&Fault::DatabaseFull) => {
-            Defrag { all: false, watch_seconds: 3 }.into()
+            Defrag { watch_seconds: 3, ..Defrag::default() }.into()
         }
         Ok(scenario) if scenario.loses_quorum() => Restore::default().into(),
         _ => Masters.into(),
@@ -129,7 +130,7 @@ fn tell_report(cluster: &Cluster, scenario: &str, added: bool, console: &Console
             }
         }
         Ok(None) => {}
-        Err(e) => eprintln!("banister: {}", tr!("cannot write the report: {why}", why = e)),
+        Err(e) => print_error(tr!("cannot write the report: {why}", why = e)),
     }
 }
 

@@ -10,6 +10,7 @@ use crate::{
         cli::ReplayArgs,
         exit::{Code, bad_input},
         options::Extras,
+        output::print_lines,
         tui::screen::Taken,
     },
     cast::{self, Player},
@@ -23,7 +24,7 @@ pub async fn run(args: &ReplayArgs) -> Code {
     let mut taken = Taken::take(Extras::default(), "", trs!("replay needs a terminal; run it interactively"))?;
     let at = play(player, &mut taken, &args.file).await;
     taken.give_back();
-    println!("{}", tr!("{file}: played {seconds} s", file = args.file.display(), seconds = at.as_secs()));
+    print_lines([tr!("{file}: played {seconds} s", file = args.file.display(), seconds = at.as_secs())]);
     Ok(0)
 }
 

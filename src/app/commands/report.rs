@@ -11,11 +11,11 @@ use serde::{
 };
 use serde_json::json;
 
-use super::no_tui::{print_lines, print_messages};
 use crate::{
     app::{
         cli::{Output, ReportArgs, old_frame, old_run},
         exit::Code,
+        output::{Stream, print_error, print_lines, print_messages},
         paths,
     },
     cluster::Cluster,
@@ -39,7 +39,7 @@ pub fn write(home: &paths::Home, cluster: &Cluster) -> Result<Option<PathBuf>, S
 pub fn print(home: &paths::Home, cluster: &Cluster, args: &ReportArgs) -> Code {
     let run_logs = RunLogDir(home.run_logs(cluster));
     let failed = |why: String| {
-        eprintln!("banister: {why}");
+        print_error(why);
         Outcome::Failed.code()
     };
     let Some(report) = FullReport::open(&run_logs, cluster, &home.backups(cluster)).map_err(failed)? else {
@@ -60,14 +60,9 @@ pub fn print(home: &paths::Home, cluster: &Cluster, args: &ReportArgs) -> Code {
 }
 
 fn print_json(json: &Json<'_>) -> Result<(), String> {
-    let mut out = BufWriter::new(io::stdout().lock());
-    let printed = serde_json::to_writer_pretty(&mut out, json);
-    // Like all other output, this ignores a closed pipe.
-    let _ = writeln!(out);
-    match printed {
-        Err(error) if !error.is_io() => Err(error.to_string()),
-        _ => Ok(()),
-    }
+    let mut out = BufWriter::new(Stream::Output);
+    serde_json::to_writer_pretty(&mut out, json).map_err(|error| error.to_string())?;
+    writeln!(out).map_err(|error| error.to_string())
 }
 
 /// The report as JSON, whose runs are read while it is being written.

@@ -7,7 +7,11 @@ use tokio::sync::mpsc;
 
 use super::input::{Inputs, LENT};
 use crate::{
-    app::{exit::bad_input, options::Extras},
+    app::{
+        exit::bad_input,
+        options::Extras,
+        output::{note_loss, print_messages},
+    },
     cast::Recorder,
     lang::{self, Lang},
     ui::{
@@ -45,7 +49,7 @@ impl Taken {
         let copy = recorder.clone().map(|r| Box::new(r) as Box<dyn Write>);
         let entered = Guard::enter(move |words| drop(panicked.send(words)), copy);
         let (guard, screen) = entered.map_err(|e| {
-            eprintln!("{}", tr!("banister: cannot use the terminal: {e}", e));
+            print_messages([tr!("banister: cannot use the terminal: {e}", e)]);
             1
         })?;
         if lang::current() == Lang::Chinese && terminal::has_wide_signs() {
@@ -74,7 +78,7 @@ impl Taken {
     pub fn give_back(self) {
         drop(self.guard);
         if let Some(Err(why)) = self.recorder.map(|r| r.end(size().map_or(24, |s| s.1))) {
-            eprintln!("banister: {why}");
+            note_loss(why);
         }
     }
 }

@@ -7,7 +7,7 @@ use super::{
     screen::Taken,
 };
 use crate::{
-    app::{commands::no_tui::print_lines, exit::Code, options::Extras, session::Hosts},
+    app::{exit::Code, options::Extras, output::print_lines, session::Hosts},
     cluster::file::Edit,
     procedures::Task,
     training::drill::Drill,

@@ -14,10 +14,22 @@ pub const MAX_BYTES: usize = 1 << 20;
 
 /// Reads and checks a cluster file. `~` in paths means the home directory of the current user.
 pub fn load(path: &Path) -> Result<Cluster, FileErrors> {
-    let text = read(path).map_err(|p| FileErrors { path: path.to_owned(), problems: vec![p] })?;
+    let text = read_text(path)?;
     // With an empty or relative HOME, `~` would depend on the current directory.
     let home = std::env::home_dir().filter(|h| h.is_absolute());
     parse(&text, path, home.as_deref())
+}
+
+/// Reads a text file of limited size.
+pub fn read_text(path: &Path) -> Result<String, FileErrors> {
+    read(path).map_err(|problem| FileErrors { path: path.to_owned(), problems: vec![problem] })
+}
+
+/// Names the characters that were typed in place of YAML's, if a text `is_valid` with the right ones.
+pub fn mistyped(text: &str, path: &Path, is_valid: impl Fn(&str) -> bool) -> Option<FileErrors> {
+    let mut problems = typed::correct(text).filter(|corrected| is_valid(&corrected.text))?.problems;
+    problems.truncate(MAX_PROBLEMS);
+    Some(FileErrors { path: path.to_owned(), problems })
 }
 
 /// Checks the text of a cluster file. `path` is only used in messages; `home` replaces `~`.

@@ -20,8 +20,8 @@ mod typed;
 mod write;
 
 pub use edit::Edit;
-pub use load::{MAX_BYTES, load, parse};
-pub use problem::{FileErrors, Problem};
-use problem::{MAX_PROBLEMS, quoted};
+pub use load::{MAX_BYTES, load, mistyped, parse, read_text};
+use problem::MAX_PROBLEMS;
+pub use problem::{FileErrors, Problem, quoted};
 use reader::Reader;
 pub use write::write;

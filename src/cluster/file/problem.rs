@@ -45,7 +45,7 @@ impl fmt::Display for FileErrors {
 
 /// Quotes a value for a message: in backticks, at most 60 characters, with control and direction characters escaped.
 /// The file can come from an untrusted source and must not control the terminal.
-pub(super) fn quoted(text: &str) -> String {
+pub fn quoted(text: &str) -> String {
     let mut out: String = "`".into();
     out.extend(text.chars().take(60).flat_map(safe_char));
     out.push_str(if text.chars().nth(60).is_some() { "…`" } else { "`" });

@@ -12,7 +12,7 @@ use super::{
     places::{Place, in_run, is_no_setting, normal, place},
 };
 use crate::{
-    backups::{Blob, Contents, Entry, Kind},
+    backups::{Blob, Contents, Entry, Kind, LARGEST_PART},
     cluster::{Cluster, Layout, Node},
     formats::renaming::Words,
     inspect::{HostSeen, Observed, balancers::LocalProxy, read_unit},
@@ -29,6 +29,8 @@ use crate::{
 /// Limits for one host: the number of its files, and their size in bytes.
 const MOST_FILES: usize = 2000;
 const MOST_BYTES: u64 = 16 << 20;
+/// The size in bytes of the large files that its components need, which do not count toward that limit.
+const MOST_LARGE_BYTES: u64 = 256 << 20;
 /// Number of paths in one command.
 const AT_ONCE: usize = 100;
 /// How the flags end that name a key, a certificate or settings.
@@ -61,6 +63,7 @@ impl Saved {
         let mut saved = Self::default();
         let mut paths = named_by_components(remote, node, seen).await?;
         paths.extend(of_other_units(remote, node, layout, observed.masters_have_proxy(cluster)).await?);
+        let mut needed = paths.clone();
         let mut roots = roots(layout);
         for balancer in observed.balancers.all().filter(|balancer| balancer.host == node.name) {
             let is_setting = |path: &PathBuf| match place(layout, path) {
@@ -76,6 +79,10 @@ impl Saved {
         for input in setup.inputs.values() {
             if matches!(input.usage, Use::Named | Use::Mounted | Use::Unclear) && !input.is_crowded {
                 paths.insert(input.state.path.clone());
+                needed.extend((input.usage != Use::Unclear).then(|| input.state.path.clone()));
+            } else if let Some(below) = crowded_settings(remote, node, input).await? {
+                needed.extend(below.clone());
+                paths.extend(below);
             } else {
                 except.push(input.state.path.clone());
                 paths.remove(&input.state.path);
@@ -88,7 +95,8 @@ impl Saved {
             paths.extend(below.filter(|path| path.starts_with(&root) && !is_no_setting(path)));
             paths.insert(root);
         }
-        saved.add(remote, node, &setup, paths.iter().filter_map(|path| normal(path)).collect()).await?;
+        let needed = needed.iter().filter_map(|path| normal(path)).collect();
+        saved.add(remote, node, &needed, paths.iter().filter_map(|path| normal(path)).collect()).await?;
         saved.keep_ids_of_pods(remote, node, &setup).await?;
         saved.entries.sort_by(|one, other| one.path.cmp(&other.path));
         Ok(saved)
@@ -132,7 +140,7 @@ impl Saved {
         &mut self,
         remote: &Reader,
         node: &Node,
-        setup: &Setup,
+        needed: &BTreeSet<PathBuf>,
         paths: Vec<PathBuf>,
     ) -> Result<(), RemoteError> {
         let host = remote.on(&node.name);
@@ -140,16 +148,14 @@ impl Saved {
             return Err(too_much(node));
         }
         let mut size = 0;
+        let mut large = Vec::new();
         for some in paths.chunks(AT_ONCE) {
             let mut files = BTreeMap::new();
             for (path, state) in host.stat_small(some.to_vec(), Vec::new()).await? {
                 match state.kind {
                     FileKind::Dir => self.entries.push(entry(&state, Kind::Dir)),
-                    FileKind::File if state.size > LARGEST_FILE => {
-                        let is_named = setup.inputs.get(&path).is_some_and(|input| input.usage == Use::Named);
-                        self.entries.extend(is_named.then(|| entry(&state, Kind::Needed)));
-                        self.too_large.push(path);
-                    }
+                    FileKind::File if state.size > LARGEST_FILE && needed.contains(&path) => large.push(state),
+                    FileKind::File if state.size > LARGEST_FILE => self.too_large.push(path),
                     FileKind::File => drop(files.insert(path, state)),
                     FileKind::Absent | FileKind::Link | FileKind::Other => {}
                 }
@@ -166,8 +172,40 @@ impl Saved {
                 self.entries.push(entry(state, Kind::File(blob)));
             }
         }
+        self.add_large(remote, node, large).await
+    }
+
+    /// Reads large files one at a time, the smallest first.
+    async fn add_large(&mut self, remote: &Reader, node: &Node, mut files: Vec<FileState>) -> Result<(), RemoteError> {
+        files.sort_by_key(|state| state.size);
+        let mut room = MOST_LARGE_BYTES;
+        for state in files {
+            if state.size >= room.min(LARGEST_PART) {
+                self.entries.push(entry(&state, Kind::Needed));
+                self.too_large.push(state.path);
+            } else if let Some(content) = remote.on(&node.name).secret(&state.path).await? {
+                let blob = Blob::of(content.expose());
+                room = room.saturating_sub(blob.size);
+                self.contents.insert(blob.sha256.clone(), content);
+                self.entries.push(entry(&state, Kind::File(blob)));
+            }
+        }
         Ok(())
     }
+}
+
+/// A directory that the control plane reads, and its entries, if they were too many for the search of inputs.
+async fn crowded_settings(remote: &Reader, node: &Node, input: &Input) -> Result<Option<Vec<PathBuf>>, RemoteError> {
+    if !(input.is_crowded && input.usage == Use::Named && input.is_of_control_plane()) {
+        return Ok(None);
+    }
+    let dir = &input.state.path;
+    let listing = remote.on(&node.name).listing(dir, &[]).await?;
+    let size = listing.values().map(|entry| entry.size).filter(|size| *size <= LARGEST_FILE).sum::<u64>();
+    let below = listing.into_keys().filter_map(|path| normal(&dir.join(path)));
+    let paths: Vec<_> =
+        below.filter(|path| path.starts_with(dir) && !is_no_setting(path)).chain([dir.clone()]).collect();
+    Ok((paths.len() <= MOST_FILES / 2 && size <= MOST_BYTES / 2).then_some(paths))
 }
 
 fn too_much(node: &Node) -> RemoteError {

@@ -178,6 +178,11 @@ impl Search<'_> {
             return Err(texts::other_source(last));
         }
         self.check_needed(&sources, chosen.source.is_current, stopped.is_some())?;
+        let place = chosen.source.place.to_string();
+        let is_confirmed = self.request.snapshot.is_some() || stopped.is_some_and(|last| last.record.source == place);
+        if !is_confirmed && findings.iter().any(|finding| finding.code == Code::RestoreNotSearched) {
+            return Err(texts::needs_choice(&self.checked.cluster, self.request, &place));
+        }
 
         let newer = sources.iter().find(|source| source.revision() > chosen.source.revision());
         chosen.loss = texts::loss(&chosen.source, newer, self.now);

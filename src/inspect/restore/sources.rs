@@ -3,7 +3,7 @@
 use std::{
     cmp::Reverse,
     fmt,
-    io::SeekFrom,
+    io::{self, ErrorKind, SeekFrom},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
@@ -166,6 +166,10 @@ impl Search<'_> {
             findings.extend(warnings);
         }
         all.extend(self.find_here().await);
+        let is_absent = |error: &io::Error| matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory);
+        if std::fs::read_dir(self.local_dir).is_err_and(|error| !is_absent(&error)) {
+            findings.push(texts::not_searched(None, &self.local_dir.to_string_lossy()));
+        }
         let reads: Vec<_> =
             all.iter_mut().filter(|source| source.contents.is_ok()).map(|source| self.read(source)).collect();
         stream::iter(reads).buffer_unordered(AT_ONCE).count().await;
@@ -205,7 +209,7 @@ impl Search<'_> {
             let file = sources.extract_if(.., |source| source.is_current).next().filter(|_| !status.has_leader);
             sources.insert(0, self.of_member(host, status, file.map_or(self.now, |file| file.changed)));
         }
-        Ok(OnHost { sources, warnings: unsearched.iter().map(|dir| texts::not_searched(host, dir)).collect() })
+        Ok(OnHost { sources, warnings: unsearched.iter().map(|dir| texts::not_searched(Some(host), dir)).collect() })
     }
 
     /// Shortens a list that has the newest file first. A cron job keeps taking snapshots of an etcd that has started empty, so a

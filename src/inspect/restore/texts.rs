@@ -199,8 +199,8 @@ pub fn unusable(place: &str, why: &str) -> Finding {
     )
 }
 
-fn command(cluster: &Cluster, request: &Request, source: &Candidate) -> String {
-    let mut words = vec![format!("banister restore {} --snapshot {}", cluster.argument(), q(&source.name))];
+fn command(cluster: &Cluster, request: &Request, source: &str) -> String {
+    let mut words = vec![format!("banister restore {} --snapshot {}", cluster.argument(), q(source))];
     words.extend(request.identity.iter().map(|file| format!("--identity {}", qp(file))));
     words.extend((request.overwrite == Overwrite::Always).then(|| "--overwrite-etcd".to_owned()));
     words.join(" ")
@@ -228,7 +228,7 @@ pub(super) fn ambiguous(
     best: &Candidate,
     rival: Option<&Candidate>,
 ) -> Option<Finding> {
-    let first = command(cluster, request, best);
+    let first = command(cluster, request, &best.name);
     let blocker = |what: &str, why, fix| finding(Code::RestoreAmbiguous, Severity::Block, what, why, fix);
     let Some(rival) = rival else {
         let fix = tr!("To restore it anyway, run `{first}`.", first);
@@ -240,7 +240,7 @@ pub(super) fn ambiguous(
              that you want"
         ),
         format!("{} {}", describe(best), describe(rival)),
-        tr!("Choose one: run `{first}` or `{second}`.", first, second = command(cluster, request, rival)),
+        tr!("Choose one: run `{first}` or `{second}`.", first, second = command(cluster, request, &rival.name)),
     ))
 }
 
@@ -254,21 +254,37 @@ pub(super) fn without_objects(cluster: &Cluster, request: &Request, best: &Candi
             trs!("It probably comes from an etcd that had started empty, so the restored cluster would have no objects."),
             tr!(
                 "Specify a snapshot or backup of this cluster with --snapshot. To restore this source anyway, run `{command}`.",
-                command = command(cluster, request, best)
+                command = command(cluster, request, &best.name)
             ),
         )
     })
 }
 
-pub(super) fn not_searched(host: &HostName, dir: &str) -> Finding {
+/// `host` is `None` for this machine.
+pub(super) fn not_searched(host: Option<&HostName>, dir: &str) -> Finding {
+    let place = host.map_or_else(|| "PATH".to_owned(), |host| format!("{host}:PATH"));
     let warning = finding(
         Code::RestoreNotSearched,
         Severity::Warn,
         tr!("{dir} was not searched fully, because it is too large, too slow or unreadable", dir),
         trs!("It may contain a newer snapshot than the sources that are listed."),
-        tr!("If it does, specify that file with `--snapshot {host}:PATH`.", host),
+        tr!("If it does, specify that file with `--snapshot {place}`.", place),
     );
-    Finding { host: Some(host.clone()), ..warning }
+    Finding { host: host.cloned(), ..warning }
+}
+
+/// `best` is the newest source that an incomplete search has found.
+pub(super) fn needs_choice(cluster: &Cluster, request: &Request, best: &str) -> Finding {
+    finding(
+        Code::RestoreNotSearched,
+        Severity::Block,
+        tr!("the search for snapshots is incomplete, so {best} may not be the newest data", best),
+        trs!("Restoring older data would lose the writes that a newer snapshot has."),
+        tr!(
+            "Look for a newer snapshot in the directories that were not searched. If there is none, run `{command}`.",
+            command = command(cluster, request, best)
+        ),
+    )
 }
 
 pub(super) fn no_source() -> Finding {

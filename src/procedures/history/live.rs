@@ -4,7 +4,10 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 
-use super::runs::{Runs, latest_in, read_runs};
+use super::{
+    choice::Choice,
+    runs::{Runs, latest_in, read_runs},
+};
 use crate::{
     cluster::{BackupName, Cluster},
     engine::About,
@@ -50,8 +53,11 @@ impl History {
         Ok(history)
     }
 
-    /// The runs that an undo reverses.
-    pub(in crate::procedures) fn latest(&self) -> Option<&Runs> {
+    pub(in crate::procedures) fn for_undo(&self) -> Choice<'_> {
+        Choice::among(&self.own)
+    }
+
+    fn latest(&self) -> Option<&Runs> {
         latest_in(&self.own).map(|at| &self.own[at])
     }
 

@@ -1,5 +1,6 @@
 //! What the run logs tell about earlier runs: which one to continue, and what an undo reverses.
 
+mod choice;
 mod live;
 mod report;
 mod runs;

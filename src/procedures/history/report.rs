@@ -32,6 +32,9 @@ impl<'a> FullReport<'a> {
         let Some(latest) = latest_in(&changes) else { return Ok(None) };
         let mut frame = report_of(&changes[latest], run_logs, backups.display().to_string())?;
         frame.runs.clear();
+        if frame.cluster.is_empty() {
+            frame.cluster.clone_from(&cluster.name);
+        }
         Ok(Some(Self { frame, changes, run_logs }))
     }
 
@@ -43,7 +46,11 @@ impl<'a> FullReport<'a> {
         }
         order.sort_by_key(|position| position.began);
         for together in order.chunk_by(|one, next| one.change == next.change) {
-            let report = report_of(&self.changes[together[0].change], self.run_logs, String::new())?;
+            let change = &self.changes[together[0].change];
+            let mut report = report_of(change, self.run_logs, String::new())?;
+            for (run, log) in report.runs.iter_mut().zip(&change.logs) {
+                run.findings.extend(log.damage.iter().map(|why| format!("warning: {why}")));
+            }
             together.iter().filter_map(|position| report.runs.get(position.run)).try_for_each(&mut visit)?;
         }
         Ok(())

@@ -7,12 +7,12 @@ use std::{
 
 use jiff::Timestamp;
 
-use super::undoable::Undoable;
+use super::{choice::Effects, undoable::Undoable};
 use crate::{
     cluster::{BackupName, Cluster},
     engine::{
         About, extend_ledger,
-        run_log::{Line, Record},
+        run_log::{Line, Record, VERSION},
         undo::{Begun, keep_etcd_data, undone},
     },
     guard::{Identity, Ledger},
@@ -31,7 +31,8 @@ pub struct Runs {
     pub(super) logs: Vec<Log>,
     /// The number of steps that an undo reverses.
     pub(super) undoable: usize,
-    has_permanent_change: bool,
+    pub(super) has_permanent_change: bool,
+    pub(super) effects: Effects,
     /// The cluster-wide steps that have succeeded since the last undo action.
     reached: BTreeSet<String>,
     pub(super) has_approval: bool,
@@ -47,6 +48,8 @@ pub(super) struct Log {
     name: PathBuf,
     pub cluster_file: PathBuf,
     pub began: Option<Timestamp>,
+    /// Why some of its lines cannot be read.
+    pub damage: Option<String>,
 }
 
 /// A record that decides whether work is left. A run without an approval has none, because it has changed nothing.
@@ -75,7 +78,10 @@ impl Runs {
     /// Reads the run logs again, and passes the records of each to `visit`, oldest first.
     pub(super) fn replay(&self, run_logs: &dyn RunLogs, mut visit: impl FnMut(Vec<Line>)) -> Result<(), String> {
         for log in &self.logs {
-            let mut lines = run_logs.read(&log.name)?;
+            let mut lines = match log.damage {
+                Some(_) => salvage(run_logs, &log.name),
+                None => run_logs.read(&log.name)?,
+            };
             keep_etcd_data(&mut lines, &self.backup_dir);
             visit(lines);
         }
@@ -101,6 +107,10 @@ impl Runs {
         self.undoable > 0 || self.has_permanent_change
     }
 
+    pub(super) fn damage(&self) -> Option<&str> {
+        self.logs.iter().find_map(|log| log.damage.as_deref())
+    }
+
     /// Whether they have changed something for the same work as `new`, and have not reached the `last` step.
     pub(super) fn is_unfinished(&self, new: &BackupName, last: &About, cluster: &Cluster) -> bool {
         let is_same = BackupName::of_cluster(&self.backup_name, cluster).is_some_and(|name| name.has_same_work(new));
@@ -122,7 +132,7 @@ impl Runs {
     pub(super) fn difference(&self, now: &Identity, backups: &BTreeSet<String>) -> Option<String> {
         match &self.identity {
             Some(then) => then.difference(now),
-            None if backups.contains(&self.backup_name) => None,
+            None if backups.contains(&self.backup_name) || self.damage().is_some() => None,
             None => Some(tr!(
                 "the run log does not identify its cluster, and no master here has its rollback copies {name}",
                 name = self.backup_name
@@ -187,14 +197,34 @@ fn find_or_add(all: &mut Vec<Runs>, name: &str, identity: Option<Identity>, back
     at
 }
 
-/// Groups the run logs by their backup directory, oldest first. Fails if one is unreadable, because its steps would be missing.
+/// The readable lines of a damaged run log. If it has lost its first line, it counts as a change of its own.
+fn salvage(run_logs: &dyn RunLogs, name: &Path) -> Vec<Line> {
+    let mut lines = run_logs.salvage(name);
+    if !matches!(lines.first(), Some(Line { record: Record::Run { .. }, .. })) {
+        let record = Record::Run {
+            cluster: String::new(),
+            file: PathBuf::new(),
+            operator: "?".into(),
+            banister: String::new(),
+            stamp: name.file_name().unwrap_or_default().display().to_string(),
+        };
+        let at = lines.first().map(|line| line.at.clone()).unwrap_or_default();
+        lines.insert(0, Line { v: VERSION, at, record });
+    }
+    lines
+}
+
+/// Groups the run logs by their backup directory, oldest first.
 pub(super) fn read_runs(run_logs: &dyn RunLogs, cluster: &Cluster) -> Result<Vec<Runs>, String> {
     let mut all = Vec::new();
     // Undo actions are large, too, so only those of the current change are kept.
     let mut current = None;
     let mut undoable = Undoable::default();
-    for name in run_logs.names()? {
-        let mut lines = run_logs.read(&name)?;
+    for (position, name) in run_logs.names()?.into_iter().enumerate() {
+        let (mut lines, damage) = match run_logs.read(&name) {
+            Ok(lines) => (lines, None),
+            Err(why) => (salvage(run_logs, &name), Some(why)),
+        };
         let Some(Line { at, record: Record::Run { stamp, file, .. }, .. }) = lines.first() else { continue };
         let index = find_or_add(&mut all, stamp, identity_in(&lines, cluster), &cluster.backup_dir);
         let runs = &mut all[index];
@@ -202,7 +232,8 @@ pub(super) fn read_runs(run_logs: &dyn RunLogs, cluster: &Cluster) -> Result<Vec
             undoable = Undoable::default();
             runs.replay(run_logs, |earlier| undoable.add(&earlier))?;
         }
-        runs.logs.push(Log { name, cluster_file: file.clone(), began: at.parse().ok() });
+        runs.effects.add(position, &lines, damage.is_some());
+        runs.logs.push(Log { name, cluster_file: file.clone(), began: at.parse().ok(), damage });
         keep_etcd_data(&mut lines, &runs.backup_dir);
         undoable.add(&lines);
         runs.undoable = undoable.steps.len();

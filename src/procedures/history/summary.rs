@@ -2,7 +2,10 @@
 
 use std::path::PathBuf;
 
-use super::runs::{ActivityKind, Runs, latest_in, read_runs, split_by_file};
+use super::{
+    choice::Choice,
+    runs::{ActivityKind, Runs, latest_in, read_runs, split_by_file},
+};
 use crate::{
     cluster::Cluster,
     procedures::{Goal, RunLogs, Undo},
@@ -11,7 +14,9 @@ use crate::{
 /// The cluster file that the latest run has used.
 pub fn cluster_file(run_logs: &dyn RunLogs) -> Option<PathBuf> {
     let all = read_runs(run_logs, &Cluster::default()).ok()?;
-    Some(all[latest_in(&all)?].logs.first()?.cluster_file.clone())
+    let logs = all[latest_in(&all)?].logs.iter().chain(all.iter().rev().flat_map(|runs| &runs.logs));
+    // A damaged run log may have lost the path.
+    logs.map(|log| &log.cluster_file).find(|file| !file.as_os_str().is_empty()).cloned()
 }
 
 /// Whether there is something to undo or to continue.
@@ -19,6 +24,8 @@ pub fn cluster_file(run_logs: &dyn RunLogs) -> Option<PathBuf> {
 pub struct Summary {
     /// Number of steps that an undo reverses.
     pub undoable: usize,
+    /// Why the last change cannot be rolled back.
+    pub objection: Option<String>,
     pub stopped: Option<Stopped>,
 }
 
@@ -34,8 +41,10 @@ pub fn summary(run_logs: &dyn RunLogs, cluster: &Cluster) -> Summary {
     let (own, others) = split_by_file(read_runs(run_logs, cluster).unwrap_or_default(), cluster);
     // The file can have other addresses by now. Only the live cluster tells whose run logs these are.
     let all = if own.is_empty() { others } else { own };
-    let undoable = all.iter().rfind(|runs| runs.has_changes()).map_or(0, |runs| runs.undoable);
-    Summary { undoable, stopped: find_stopped(&all) }
+    let choice = Choice::among(&all);
+    let objection = choice.objection(None, cluster).map(|finding| finding.what);
+    let undoable = choice.runs(None).filter(|_| objection.is_none()).map_or(0, |runs| runs.undoable);
+    Summary { undoable, objection, stopped: find_stopped(&all) }
 }
 
 fn find_stopped(all: &[Runs]) -> Option<Stopped> {

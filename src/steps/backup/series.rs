@@ -37,19 +37,35 @@ pub(super) struct Series {
     pub earlier: Vec<Listed>,
     /// Those that retention applies to: they have the same directory, name and CAs as the new one.
     pub beside: Vec<Listed>,
+    /// The number of backups that the directory keeps.
+    remembered: Option<NonZeroUsize>,
 }
 
 impl NewBackup {
     pub(super) async fn series(&self, cx: &Ctx) -> Series {
         let ca = Identity::read(&cx.cluster, &cx.observed, &cx.remote).await.ca;
         let search = BackupSearch { cluster: &cx.cluster, observed: &cx.observed, dir: &cx.local_dir, identity: None };
-        let mut earlier = search.with_ca(&ca);
+        let related = search.with_ca(&ca);
+        let mut earlier = related.clone();
         // Two clusters can share one of their CAs, whereas a rotation only adds or removes one.
         earlier.retain(|old| old.path != self.path && (old.summary.ca.is_subset(&ca) || ca.is_subset(&old.summary.ca)));
         let mut named = backups::list(&cx.local_dir);
         named.retain(|listed| listed.summary.ca == ca && self.is_beside(listed));
-        let beside = earlier.iter().filter(|old| named.iter().any(|own| own.path == old.path)).cloned().collect();
-        Series { saved: named.into_iter().find(|listed| listed.path == self.path), ca, earlier, beside }
+        let beside: Vec<_> =
+            earlier.iter().filter(|old| named.iter().any(|own| own.path == old.path)).cloned().collect();
+        let mut in_dir: Vec<_> = earlier.iter().filter(|old| self.is_beside(old)).collect();
+        in_dir.sort_by_key(|old| old.summary.cluster != cx.cluster.name);
+        let remembered = in_dir.iter().find_map(|old| old.summary.keep);
+        let remembered = remembered.or_else(|| beside.is_empty().then(|| self.inherited_keep(cx, &related))?);
+        Series { saved: named.into_iter().find(|listed| listed.path == self.path), ca, earlier, beside, remembered }
+    }
+
+    /// The number that the directory had before the cluster got new CAs, or before this machine first used it.
+    fn inherited_keep(&self, cx: &Ctx, related: &[Listed]) -> Option<NonZeroUsize> {
+        let is_own =
+            |old: &Listed| old.summary.cluster == cx.cluster.name || related.iter().any(|own| own.path == old.path);
+        let all = backups::list(self.path.parent()?);
+        all.iter().filter(|old| self.is_beside(old) && is_own(old)).find_map(|old| old.summary.keep)
     }
 
     fn is_beside(&self, other: &Listed) -> bool {
@@ -57,11 +73,9 @@ impl NewBackup {
     }
 
     fn number_to_keep(&self, series: &Series) -> Option<NonZeroUsize> {
-        let of_other_names = series.earlier.iter().filter(|old| self.is_beside(old));
-        let remembered = series.beside.iter().chain(of_other_names).find_map(|old| old.summary.keep);
         match self.keep {
-            Keep::All => remembered,
-            Keep::Remembered => remembered.or_else(|| Some(backups::assumed_keep(&series.beside))),
+            Keep::All => series.remembered,
+            Keep::Remembered => series.remembered.or_else(|| Some(backups::assumed_keep(&series.beside))),
             Keep::Newest(count) => Some(count),
         }
     }

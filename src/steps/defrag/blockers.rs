@@ -63,6 +63,26 @@ pub(super) async fn now(cx: &Ctx) -> Result<Vec<Finding>> {
     Ok(of_members(&cx.membership().await?))
 }
 
+/// A defect of etcd 3.5.0 to 3.5.5.
+pub(super) fn of_version(cx: &Ctx, seen: &Membership) -> Option<Finding> {
+    let statuses = seen.members.iter().flat_map(|member| &member.status);
+    let mut versions = statuses.filter_map(|status| Version::parse(&status.version));
+    let version = versions.find(|version| (Version(3, 5, 0)..=Version(3, 5, 5)).contains(version))?;
+    Some(Finding::block(
+        None,
+        tr!(
+            "if etcd {version} crashes during a defragmentation, its data may become inconsistent; 3.5.6 fixes this",
+            version
+        ),
+        trs!("A member with inconsistent data gives clients wrong results, and has to be replaced."),
+        tr!(
+            "Upgrade etcd first, or run `banister defrag {cluster} --accept-corruption-risk`, which saves a snapshot \
+             before it starts and compares the members' data afterward.",
+            cluster = cx.cluster.argument()
+        ),
+    ))
+}
+
 /// The host of a database, if banister can log in there.
 pub(super) fn readable_host<'d>(cx: &Ctx, db: &'d Database) -> Option<&'d HostName> {
     db.host.as_ref().filter(|host| cx.observed.host(host).is_some())

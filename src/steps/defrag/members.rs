@@ -7,7 +7,7 @@ use crate::{
     actions::defrag::{Candidate, DefragmentNext},
     cluster::Voters,
     engine::plan::QuorumChange,
-    remote::etcd::{Membership, Version},
+    remote::etcd::Membership,
     steps::prelude::*,
 };
 
@@ -16,7 +16,11 @@ pub const ABOUT: About = About::new("defrag.members", Risk::Disruptive, EtcdNeed
 /// Speed of a defragmentation on a slow disk.
 const BYTES_PER_SECOND: u64 = 200 << 20;
 
-pub struct Defragment(pub Arc<Work>);
+pub struct Defragment {
+    pub work: Arc<Work>,
+    /// Whether the operator has accepted the risk of a version with a known defect.
+    pub accepts_risk: bool,
+}
 
 impl StepOn<Cluster> for Defragment {
     const ABOUT: &'static About = &ABOUT;
@@ -27,14 +31,14 @@ impl StepOn<Cluster> for Defragment {
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, _: &Membership) -> Probe {
-        if self.0.open().next().is_none() {
-            return Probe::Done(join(self.0.candidates.iter().filter_map(Candidate::result)));
+        if self.work.open().next().is_none() {
+            return Probe::Done(join(self.work.candidates.iter().filter_map(Candidate::result)));
         }
-        Probe::Todo(tr!("not defragmented yet: {names}", names = join(self.0.open().map(|open| &open.name))))
+        Probe::Todo(tr!("not defragmented yet: {names}", names = join(self.work.open().map(|open| &open.name))))
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Membership, plan: &mut Plan) -> Result<()> {
-        let work = &self.0;
+        let work = &self.work;
         work.show_usage(cx, plan).await;
         let all = work.candidates.len();
         for done in all - work.open().count()..all {
@@ -51,13 +55,14 @@ impl StepOn<Cluster> for Defragment {
 
     async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
         let seen = cx.membership().await?;
-        Ok([blockers::of_members(&seen), blockers::of_disks(cx, &self.0, &seen).await?].concat())
+        Ok([blockers::of_members(&seen), blockers::of_disks(cx, &self.work, &seen).await?].concat())
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
         let seen = cx.membership().await?;
-        let mut findings = blockers::of_disks(cx, &self.0, &seen).await?;
-        findings.extend(blockers::of_current_data(cx, &self.0, &seen).await);
+        let mut findings = blockers::of_disks(cx, &self.work, &seen).await?;
+        findings.extend(blockers::of_current_data(cx, &self.work, &seen).await);
+        findings.extend(blockers::of_version(cx, &seen).filter(|_| !self.accepts_risk));
         Ok(findings)
     }
 }
@@ -79,14 +84,8 @@ fn show_pause(cx: &Ctx, work: &Work, before: Voters, plan: &mut Plan) {
 }
 
 fn warn(cx: &Ctx, seen: &Membership, plan: &mut Plan) {
-    let mut versions =
-        seen.members.iter().flat_map(|member| &member.status).filter_map(|status| Version::parse(&status.version));
-    if let Some(version) = versions.find(|version| (Version(3, 5, 0)..=Version(3, 5, 5)).contains(version)) {
-        plan.warn(tr!(
-            "if etcd {version} crashes during a defragmentation, its data may become inconsistent; 3.5.6 \
-             fixes this",
-            version
-        ));
+    if let Some(risk) = blockers::of_version(cx, seen) {
+        plan.warn(risk.what);
     }
     let unread = cx.observed.databases_in(seen).into_iter().filter(|db| blockers::readable_host(cx, db).is_none());
     let names = join(unread.map(|db| db.name));

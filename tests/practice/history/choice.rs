@@ -151,6 +151,28 @@ async fn a_directory_that_was_not_searched_fully_is_reported() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn after_an_incomplete_search_the_operator_chooses_the_source() {
+    let mut outage = Outage::new("kubeadm");
+    let older = outage.save_on("master01", outage.snapshot());
+    outage.write_map("newer");
+    outage.save_on("master02", outage.snapshot());
+    outage.desk.host("master02", |host| host.slow_dirs.push("/var/backups".into()));
+    outage.lose_all_data();
+    outage.assert_blocked(newest(), &format!("--snapshot {older}")).await;
+    outage.finish(from(older)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_an_incomplete_search_a_surviving_member_can_be_chosen() {
+    let mut outage = Outage::new("kubeadm");
+    outage.desk.host("master01", |host| host.slow_dirs.push("/var/backups".into()));
+    outage.lose_two();
+    let told = outage.run_in_vain(newest()).await;
+    let advice = told.says("the search for snapshots is incomplete").text.split_once("--snapshot ").unwrap().1;
+    outage.finish(from(advice.split('`').next().unwrap().trim_matches('\''))).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn restoring_an_empty_start_from_another_machine_does_not_make_it_trusted() {
     let mut outage = Outage::new("kubeadm");
     outage.write_map("saved");

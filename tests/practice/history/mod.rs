@@ -3,3 +3,4 @@
 mod choice;
 mod cron;
 mod retention;
+mod undo;

@@ -1,15 +1,17 @@
 //! What `banister backup` deletes, and when it raises the alarm instead.
 
-use std::sync::Arc;
+use std::{num::NonZero, sync::Arc};
 
 use async_trait::async_trait;
 use banister::{
+    backups,
+    engine::Outcome,
     inspect::{Code, Severity},
     practice::{
-        Practice,
+        Fault, Practice,
         hook::{Hook, Mutation, Reply},
     },
-    procedures::BackUp,
+    procedures::{BackUp, Rotate, RoundChoice},
 };
 use etcd_client::proto::PbDeleteRequest;
 
@@ -151,6 +153,42 @@ async fn each_directory_remembers_its_retention() {
     }
     save(&mut outage, BackUp { to: nas, ..without_keep() }).await;
     assert_eq!(files(&outage).len(), 9 + 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_directory_keeps_its_number_after_a_rotation_and_for_another_machine() {
+    let mut outage = Outage::new("kubeadm");
+    outage.has_referee = false;
+    let nas = outage.desk.home.path().join("nas");
+    let to_nas = |backup| BackUp { to: Some(nas.clone()), ..backup };
+    save(&mut outage, to_nas(keep(14))).await;
+    for round in [RoundChoice::Trust, RoundChoice::Switch, RoundChoice::Drop] {
+        outage.run_all(Rotate::one(round)).await.ends(Outcome::Done);
+    }
+    for machine in ["a", "b"] {
+        outage.machine = machine;
+        save(&mut outage, to_nas(without_keep())).await;
+        assert_eq!(backups::list(&nas)[0].summary.keep, NonZero::new(14));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_compares_the_members_of_a_large_or_degraded_cluster() {
+    for is_large in [true, false] {
+        let mut outage = Outage::new("kubeadm");
+        outage.has_referee = false;
+        if is_large {
+            change_etcd(&outage, |etcd| etcd.space.history = 300 << 20);
+        } else {
+            outage.strike(&["master03"], |host| Fault::MemberDown { host });
+            outage.desk.rest().await;
+        }
+        save(&mut outage, keep(1)).await;
+        change_etcd(&outage, |etcd| etcd.diverged.extend(etcd.leader));
+        let checked = outage.session().check().await;
+        assert!(checked.observed.findings.iter().any(|finding| finding.code == Code::EtcdHashesUnknown));
+        save_suspect(&mut outage, keep(1), "different hashes").await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,7 +2,6 @@
 
 use std::{
     fmt::Display,
-    io::Write,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
@@ -12,9 +11,9 @@ use crate::{
         cli::Format,
         exit::BAD_INPUT,
         options::{Printing, Stdout},
+        output::{print_lines, print_messages},
     },
     engine::Ending,
-    remote::clean,
     ui::plain::json::Record,
 };
 
@@ -130,23 +129,4 @@ impl Console {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Prints to standard output, also with `--quiet`.
-pub fn print_lines(lines: impl IntoIterator<Item = impl AsRef<str>>) {
-    write_lines(std::io::stdout().lock(), lines);
-}
-
-/// Prints to standard error, also with `--quiet`.
-pub fn print_messages(lines: impl IntoIterator<Item = impl AsRef<str>>) {
-    write_lines(std::io::stderr().lock(), lines);
-}
-
-/// Writes lines without control characters, because they can contain text from a host. Ignores write errors: a closed
-/// pipe must not stop a step halfway.
-fn write_lines(mut out: impl Write, lines: impl IntoIterator<Item = impl AsRef<str>>) {
-    for line in lines {
-        let _ = writeln!(out, "{}", clean::line(line.as_ref()));
-    }
-    let _ = out.flush();
 }

@@ -8,6 +8,6 @@ mod run;
 mod signals;
 
 pub use connect::{asker, check, start_from};
-pub use console::{Console, print_lines, print_messages};
+pub use console::Console;
 pub use run::{ByFlags, Position, admit, execute, run, run_one};
 pub use signals::until_signal;
