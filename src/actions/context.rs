@@ -2,14 +2,15 @@
 
 use std::{fmt, sync::Arc};
 
+use serde_json::Value;
 use tokio::sync::mpsc::{self, UnboundedSender};
 
 use super::{ActionError, ActionProgress, Lease, wait::Condition};
 use crate::{
     cluster::{Cluster, HostName, MaxUnavailable},
-    guard::Admit,
+    guard::{Admit, Intended},
     remote::{
-        Io, Op, Output, Reader, RemoteError, SharedRemote,
+        Io, Op, Output, Reader, RemoteError, SecretBytes, SharedRemote,
         etcd::{EtcdApi, EtcdLook},
         kube::{ApiAt, KubeApi, KubeError},
     },
@@ -68,6 +69,22 @@ impl ActionContext {
     /// A client for the changes in [`Action::impacts`](super::Action::impacts).
     pub async fn api(&self, at: &ApiAt) -> Result<KubeApi, KubeError> {
         KubeApi::open(&self.remote, at).await
+    }
+
+    /// Sends a merge patch for a ConfigMap or a Secret, after announcing the data that results from it.
+    pub async fn merge_data(&self, api: &KubeApi, path: &str, patch: &SecretBytes) -> Result<Value, ActionError> {
+        let fields: Value = serde_json::from_slice(patch.expose()).unwrap_or_default();
+        if fields["data"].is_object()
+            && let Some(object) = api.find(path).await?
+        {
+            self.guard.announce(vec![Intended::patched(path, &object, &fields)]).await?;
+        }
+        Ok(api.merge(path, patch).await?)
+    }
+
+    #[must_use]
+    pub fn guarded_by(self, guard: Arc<dyn Admit>) -> Self {
+        Self { guard, ..self }
     }
 
     /// The hosts, for functions that only read.

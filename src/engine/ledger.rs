@@ -20,6 +20,7 @@ pub fn extend_ledger(ledger: &mut Ledger, lines: &[Line]) {
         match &line.record {
             Record::Run { .. } | Record::End { .. } => interrupt(ledger, old_step.take(), last),
             Record::Cluster(then) => cluster = Some(then),
+            Record::Before { found, intended, .. } if found.is_empty() => ledger.announces(intended),
             Record::Before { found, intended, .. } => ledger.begins(at, found, intended),
             Record::After { changed, .. } => ledger.ends(at, changed),
             Record::Intent { step, .. } if line.v < WITH_CHECKSUMS && undone(step).is_none() => old_step = Some(at),
@@ -30,9 +31,9 @@ pub fn extend_ledger(ledger: &mut Ledger, lines: &[Line]) {
                     }
                 }
             }
-            Record::Outcome { error, .. } => {
+            Record::Outcome { .. } => {
                 if let Some(from) = old_step.take() {
-                    ledger.without_checksums(from, at, error.is_none());
+                    ledger.without_checksums(from, at);
                 }
                 ledger.ends_unseen(at);
             }
@@ -47,6 +48,6 @@ pub fn extend_ledger(ledger: &mut Ledger, lines: &[Line]) {
 fn interrupt(ledger: &mut Ledger, old_step: Option<i64>, at: i64) {
     ledger.ends_unseen(at);
     if let Some(from) = old_step {
-        ledger.without_checksums(from, at, false);
+        ledger.without_checksums(from, at);
     }
 }

@@ -297,6 +297,8 @@ pub struct PlanView {
     pub hosts: BTreeSet<HostName>,
     pub diffs: Vec<FileDiff>,
     pub certs: Vec<CertChange>,
+    /// The files that an undo restores. They have no diffs, because the run log does not have their content.
+    pub restored: BTreeSet<(HostName, PathBuf)>,
     pub undo: UndoCard,
     /// Services that are unavailable during this step; `None` if all stay available.
     pub unavailable: Option<String>,

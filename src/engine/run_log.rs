@@ -85,7 +85,8 @@ pub enum Record {
         #[serde(default)]
         changes: Vec<ChangedFile>,
     },
-    /// Written before [`Record::Intent`]: checksums of the things that the step or its undo changes.
+    /// Written before [`Record::Intent`]: checksums of the things that the step or its undo changes. Repeated
+    /// without `found` before an action writes content that it has only just made.
     Before {
         step: String,
         found: Vec<Sighting>,

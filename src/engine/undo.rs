@@ -328,6 +328,7 @@ impl Step for UndoStep {
             | UndoAction::RestoreProxy { path, .. } = undo
             {
                 files.insert(path);
+                plan.view.restored.insert((undo.host(), path.clone()));
             }
         }
         for path in files {

@@ -1,18 +1,24 @@
-//! Rule 3: remembers how banister found each thing and how it left it, over all runs of a procedure. Where a run log has no
-//! checksum, the time of the last change tells whether banister made it.
+//! Rule 3: remembers how banister found each thing and how it left it, over all runs of a procedure. The content decides
+//! whether banister wrote a thing. Times are compared only for new Nodes, and for old run logs, which have no checksums.
 
-use std::{collections::BTreeMap, net::IpAddr};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Identity, Sighting, Thing, state::State};
+use super::{
+    Identity, Sighting, Thing,
+    state::{State, THERE},
+};
 use crate::cluster::HostName;
 
 /// Clocks and file times are not exact. In seconds.
 const INEXACT: i64 = 3;
 
-/// A command continues on its host after banister was killed or lost the connection. In seconds.
-const CONTINUES: i64 = 300;
+/// Time in which a kubelet that a step has started registers its Node, in seconds.
+const REGISTERS: i64 = 300;
 
 /// A thing that a step is going to change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,7 +32,7 @@ pub struct Intended {
 /// A time in which banister made changes whose results no run log has.
 #[derive(Debug, Clone)]
 struct Unrecorded {
-    /// `None` for a run log without checksums: it can be anything.
+    /// A Node, or `None` for a run log without checksums: it can be anything.
     thing: Option<Thing>,
     from: i64,
     until: i64,
@@ -38,6 +44,8 @@ pub(super) enum Verdict {
     Ours,
     /// The run log has no checksum, and the thing was changed after the run. A person must decide.
     Doubtful,
+    /// A step was interrupted while it changed the thing, and has not announced this content. A person must decide.
+    Unannounced,
     Changed,
     /// The undo would delete it, but it is older than the change.
     Existed,
@@ -56,6 +64,8 @@ pub struct Ledger {
     /// Changes of the step that has no result yet, and when it began.
     pending: Option<(Vec<Intended>, i64)>,
     unrecorded: Vec<Unrecorded>,
+    /// The things that an interrupted step was changing, without knowing their content in advance.
+    interrupted: BTreeSet<Thing>,
 }
 
 impl Ledger {
@@ -77,11 +87,18 @@ impl Ledger {
         for Sighting { thing, state } in found {
             if state.sum.is_some() && self.was_written(thing, state) {
                 self.leaves(thing.clone(), state.sum.clone());
-            } else if !self.has_left(thing, state.sum.as_deref()) {
+            } else if !self.has_left(thing, state.sum.as_deref()) && !self.may_have_written(thing, state) {
                 self.found.entry(thing.clone()).or_default().push(state.sum.clone());
             }
         }
         self.pending = Some((intended.to_vec(), at));
+    }
+
+    /// The running step is about to write this content.
+    pub fn announces(&mut self, intended: &[Intended]) {
+        for Intended { thing, sum } in intended {
+            self.leaves(thing.clone(), sum.clone());
+        }
     }
 
     /// The step has ended, and has changed these things.
@@ -111,7 +128,12 @@ impl Ledger {
                 Some(sum) => {
                     self.leaves(thing, Some(sum));
                 }
-                None => self.unrecorded.push(Unrecorded { thing: Some(thing), from, until: at + CONTINUES }),
+                None if matches!(thing, Thing::Node { .. }) => {
+                    self.unrecorded.push(Unrecorded { thing: Some(thing), from, until: at + REGISTERS });
+                }
+                None => {
+                    self.interrupted.insert(thing);
+                }
             }
         }
     }
@@ -123,8 +145,7 @@ impl Ledger {
     }
 
     /// A step of a run log without checksums ran in this time.
-    pub fn without_checksums(&mut self, from: i64, until: i64, has_ended: bool) {
-        let until = if has_ended { until } else { until + CONTINUES };
+    pub fn without_checksums(&mut self, from: i64, until: i64) {
         self.unrecorded.push(Unrecorded { thing: None, from, until });
     }
 
@@ -140,14 +161,47 @@ impl Ledger {
         self.unrecorded.iter().filter(|time| time.thing.as_ref().is_none_or(|own| own.contains(thing)))
     }
 
+    /// Whether an interrupted step was changing the thing, or a directory above it.
+    fn was_interrupted(&self, thing: &Thing) -> bool {
+        match thing {
+            Thing::File { host, path } => path
+                .ancestors()
+                .any(|dir| self.interrupted.contains(&Thing::File { host: host.clone(), path: dir.into() })),
+            _ => self.interrupted.contains(thing),
+        }
+    }
+
+    /// A thing that banister has found with this checksum was not written by it.
+    fn was_found(&self, thing: &Thing, state: &State) -> bool {
+        self.found.get(thing).is_some_and(|sums| sums.contains(&state.sum))
+    }
+
+    fn may_have_written(&self, thing: &Thing, state: &State) -> bool {
+        state.sum.is_some() && self.was_interrupted(thing) && !self.was_found(thing, state)
+    }
+
+    /// Whether replacing the thing loses no foreign content: it has none, or banister wrote the same on that host, and
+    /// may have renamed or linked it.
+    fn has_own_content(&self, thing: &Thing, now: &State) -> bool {
+        match thing {
+            _ if now.sum.as_deref().is_none_or(|sum| sum == THERE) => true,
+            Thing::File { host, .. } => {
+                let root = Thing::File { host: host.clone(), path: "/".into() };
+                let mut on_host = self.left.range(&root..).take_while(|(file, _)| root.contains(file));
+                on_host.any(|(_, sums)| sums.contains(&now.sum))
+            }
+            // Its peer URL identifies it, and nobody edits its ID.
+            Thing::Member { .. } => true,
+            Thing::Object { .. } | Thing::Node { .. } => false,
+        }
+    }
+
     /// Whether it was last changed while banister made a change without a recorded result.
     fn was_written(&self, thing: &Thing, state: &State) -> bool {
-        // A thing that banister has found with this checksum was not written by it, whatever its time says.
-        let was_found = self.found.get(thing).is_some_and(|sums| sums.contains(&state.sum));
         let is_within = |time: &Unrecorded| {
             state.changed.is_none_or(|changed| (time.from - INEXACT..=time.until + INEXACT).contains(&changed))
         };
-        !was_found && self.times(thing).any(is_within)
+        !self.was_found(thing, state) && self.times(thing).any(is_within)
     }
 
     fn is_older(&self, thing: &Thing, now: &State) -> bool {
@@ -195,6 +249,8 @@ impl Ledger {
         let is_unchanged = last.is_some_and(|last| now.changed.is_none_or(|changed| changed <= last));
         if self.has_left(thing, now.sum.as_deref()) || is_unchanged {
             Verdict::Ours
+        } else if self.was_interrupted(thing) {
+            if self.has_own_content(thing, now) { Verdict::Ours } else { Verdict::Unannounced }
         } else if self.lacks_checksums(thing) {
             Verdict::Doubtful
         } else {
@@ -228,7 +284,10 @@ mod tests {
             ledger.begins(at, &seen(found), &[Intended { thing: file(), sum: None }]);
             match left {
                 Some(left) => ledger.ends(at, &seen(left)),
-                None => ledger.ends_unseen(at),
+                None => {
+                    ledger.announces(&[Intended { thing: file(), sum: Some("new".into()) }]);
+                    ledger.ends_unseen(at);
+                }
             }
         }
         ledger
@@ -243,8 +302,8 @@ mod tests {
             (&[("old", Some("new"))], state("", 1000), Verdict::Changed),
             (&[("old", Some("new")), ("new", Some("newer"))], state("newer", 2000), Verdict::Ours),
             (&[("old", Some("new")), ("edited", Some("newer"))], state("newer", 2000), Verdict::Changed),
-            (&[("old", None)], state("new", 1010), Verdict::Ours),
-            (&[("old", None)], state("edited", 5000), Verdict::Changed),
+            (&[("old", None)], state("new", 5000), Verdict::Ours),
+            (&[("old", None)], state("edited", 1000), Verdict::Unannounced),
         ] {
             assert_eq!(after(steps).may_restore(&file(), &now, Some("old")), verdict, "{steps:?} {now:?}");
         }
@@ -266,7 +325,7 @@ mod tests {
     #[test]
     fn without_checksums_the_time_of_a_file_decides() {
         let mut ledger = Ledger::default();
-        ledger.without_checksums(1000, 1010, true);
+        ledger.without_checksums(1000, 1010);
         let verdicts = [500, 1005, 1100].map(|changed| ledger.may_delete(&file(), &state("any", changed)));
         assert_eq!(verdicts, [Verdict::Existed, Verdict::Ours, Verdict::Doubtful]);
     }

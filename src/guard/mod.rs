@@ -12,6 +12,7 @@
 //! The same review runs three times: on a whole undo before its first action, on a step's plan before the question, and on
 //! each operation right before it runs.
 
+mod announce;
 mod health;
 mod identity;
 mod impact;

@@ -29,6 +29,11 @@ const AGAIN: Duration = Duration::from_secs(2);
 #[async_trait]
 pub trait Admit: Send + Sync {
     async fn admit(&self, host: &HostName, op: &Op) -> Result<(), GuardError>;
+
+    /// Records the content that an action is about to write through an API.
+    async fn announce(&self, _: Vec<Intended>) -> Result<(), GuardError> {
+        Ok(())
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,10 +60,12 @@ pub struct Proposal {
     pub shown: Vec<(Thing, String)>,
 }
 
-/// A thing that was changed after a run whose log has no checksums.
+/// A thing that someone else may have changed: its run log has no checksum that could tell.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Doubt {
     pub thing: Thing,
+    /// Whether the step was interrupted. Otherwise, the run log is from an old version.
+    pub is_interrupted: bool,
     /// The current and the restored text, unless they can contain a secret.
     pub texts: Option<(String, String)>,
 }
@@ -73,6 +80,9 @@ pub struct Reviewed {
     shown: States,
     /// States of the things that the step or its undo changes, right before the first action.
     before: States,
+    /// The checksums that the run log has for the results of the step, and those that were added while it ran.
+    intended: BTreeMap<Thing, Option<String>>,
+    announced: Vec<Intended>,
     /// Hosts whose CA was read since the approval.
     checked: BTreeSet<HostName>,
 }
@@ -99,10 +109,15 @@ fn now() -> i64 {
     jiff::Timestamp::now().as_second()
 }
 
-fn undecided(doubt: &Doubt) -> Finding {
+fn undecided(Doubt { thing, is_interrupted, .. }: &Doubt) -> Finding {
+    let found = if *is_interrupted {
+        tr!("{thing} may have been changed by someone else after the run was interrupted", thing)
+    } else {
+        tr!("{thing} was changed after the run, and its run log has no checksums", thing)
+    };
     Rule::OwnChanges.broken(
-        doubt.thing.host().as_ref(),
-        &tr!("{thing} was changed after the run, and its run log has no checksums", thing = doubt.thing),
+        thing.host().as_ref(),
+        &found,
         trs!("run `banister undo` without --no-tui: it shows the difference, and asks for confirmation"),
     )
 }
@@ -187,11 +202,26 @@ impl Guard {
                 sum.clone_from(sha256);
             }
         }
+        step.intended.clone_from(&sums);
         let intended: Vec<_> = sums.into_iter().map(|(thing, sum)| Intended { thing, sum }).collect();
         let found = sightings(step.before.clone());
         self.note(|ledger| ledger.begins(now(), &found, &intended));
         *locked(&self.step) = Some(step);
         Ok((found, intended))
+    }
+
+    /// The content that an admitted operation writes.
+    pub async fn written_by(&self, host: &HostName, op: &Op) -> Vec<Intended> {
+        self.site.written_by(host, op).await
+    }
+
+    /// Notes content that the running step is about to write. Returns the part that its run log does not have yet.
+    pub fn expect_content(&self, mut intended: Vec<Intended>) -> Vec<Intended> {
+        let mut step = locked(&self.step);
+        let Some(step) = step.as_mut().filter(|step| !step.terms.is_undo) else { return Vec::new() };
+        intended.retain(|Intended { thing, sum }| step.intended.get(thing) != Some(sum));
+        step.announced.extend_from_slice(&intended);
+        intended
     }
 
     /// Ends the step. Returns for the run log the things that it has changed; `None` if they cannot be read, or if a command
@@ -206,6 +236,7 @@ impl Guard {
             let before = |thing: &Thing| step.before.get(thing).and_then(|state| state.sum.clone());
             sightings(after.into_iter().filter(|(thing, state)| state.sum != before(thing)))
         });
+        self.note(|ledger| ledger.announces(&step.announced));
         self.note(|ledger| match &changed {
             Some(changed) => ledger.ends(now(), changed),
             None => ledger.ends_unseen(now()),

@@ -1,6 +1,9 @@
 //! The cluster as the guard reads it. Nothing here can change it.
 
-use std::{path::Path, sync::Arc};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use super::{Identity, Impact};
 use crate::{
@@ -17,6 +20,8 @@ pub struct Site {
     pub etcd: EtcdLook,
     pub identity: Identity,
     pub mandate: super::Mandate,
+    /// The file in which a host lists the checksums of the files that kubeadm has generated there for this change.
+    pub generated: PathBuf,
 }
 
 impl Site {

@@ -26,7 +26,7 @@ use crate::{
 const CHECKSUMS: Duration = Duration::from_mins(2);
 
 /// Stands for the checksum of a thing that exists, but has none.
-const THERE: &str = "present";
+pub(super) const THERE: &str = "present";
 
 /// Directories in which kubelet and the network plugin write while they run.
 const OF_PROGRAMS: [&str; 4] = ["/var", "/run", "/etc/cni", "/opt/cni"];

@@ -1,6 +1,7 @@
 # Chinese for the texts in src/engine: the English text of the code, then the Chinese.
 "{by} and {second} (two-person approval)": "{by} 和 {second}（双人复核）"
 "This step changed nothing.": "此步骤未做任何改动。"
+"{thing} may have been changed by someone else after the run was interrupted; the rollback also reverts that change": "{thing} 可能在任务中断后被他人修改过；回滚也会还原该修改"
 "{thing} was changed after the run, and the run log has no checksums, so the rollback also reverts that change": "{thing} 在任务之后被改动过，而任务日志没有校验和：回滚也会还原这项改动"
 "nothing was rolled back: {why}": "未回滚任何内容：{why}"
 "{what}, and {more} more; {fix}": "{what}，另有 {more} 项；{fix}"
@@ -49,6 +50,7 @@
 "{id} failed and was rolled back": "{id} 失败，已回滚"
 "{id} failed, and only this step was rolled back; the changes of these steps remain: {steps}": "{id} 失败，仅回滚了这一步；以下步骤的改动仍然保留：{steps}"
 "\n### Next\n\n": "\n### 后续操作\n\n"
+"the run log cannot be written": "无法写入任务日志"
 "could not write the run log {path}: {why}; free up space or set XDG_STATE_HOME to a directory with free space, then run again": "无法写入任务日志 {path}：{why}；释放空间，或把 XDG_STATE_HOME 设为有可用空间的目录，然后重新运行"
 "could not read the run log {path}, line {line}: {why}": "无法读取任务日志 {path} 第 {line} 行：{why}"
 "written by a newer banister (format {version}); use that version": "由更新版本的 banister 写入（格式 {version}）；使用该版本"

@@ -56,6 +56,7 @@
 "it no longer exists": "已不存在"
 "{part} no longer works: {why}": "{part} 不再正常工作：{why}"
 "run `banister check` to find the cause; `banister report` lists the changes": "运行 `banister check` 查找原因；`banister report` 列出了所有改动"
+"{thing} may have been changed by someone else after the run was interrupted": "{thing} 可能在任务中断后被他人修改过"
 "{thing} was changed after the run, and its run log has no checksums": "{thing} 在任务之后被改动过，而任务日志没有校验和"
 "run `banister undo` without --no-tui: it shows the difference, and asks for confirmation": "不带 --no-tui 运行 `banister undo`：它会显示差异并要求确认"
 "the approved plan does not include this change": "已批准的计划中没有这项改动"

@@ -162,7 +162,7 @@ impl Action for SetSecret {
         let data = json!({ CERT_ENTRY: STANDARD.encode(new.expose()) });
         // With the version, a change by another client leads to a conflict and is not overwritten.
         let fields = json!({ "metadata": { "resourceVersion": live.resource_version }, "data": data });
-        api.merge(&path, &bytes(&fields)).await?;
+        cx.merge_data(&api, &path, &bytes(&fields)).await?;
         let now = api.secret(&path).await?.ok_or_else(|| gone(&self.calico.secret))?;
         if now.data.get(CERT_ENTRY) == Some(&new) {
             return Ok(());
@@ -229,7 +229,7 @@ impl Action for SetEndpoints {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let api = cx.api(&self.at).await?;
         let patch = self.patch();
-        let now = api.merge(&self.calico.configmap_path(), &bytes(&patch)).await?;
+        let now = cx.merge_data(&api, &self.calico.configmap_path(), &bytes(&patch)).await?;
         if now["data"][ENTRY] == self.endpoints.as_str() {
             return Ok(());
         }

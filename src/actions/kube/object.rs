@@ -68,7 +68,7 @@ impl Action for SetData {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        cx.api(&self.at).await?.merge(&self.object.path(), &self.patch).await?;
+        cx.merge_data(&cx.api(&self.at).await?, &self.object.path(), &self.patch).await?;
         Ok(())
     }
 }

@@ -57,7 +57,7 @@ impl Action for PatchObject {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        cx.api(&self.at).await?.merge(&self.object, &bytes(&self.patch)).await?;
+        cx.merge_data(&cx.api(&self.at).await?, &self.object, &bytes(&self.patch)).await?;
         Ok(())
     }
 }

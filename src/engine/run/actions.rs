@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use super::{
     Engine,
+    announce::Announcer,
     attempt::{StepError, millis},
 };
 use crate::{
@@ -66,7 +67,9 @@ impl Engine {
         self.send(Event::ActionStarted(id.clone(), index));
         let began = Instant::now();
         let (cx, mut arriving) = self.context();
-        let observed = &self.observed;
+        let (announcer, mut announced) = Announcer::of(&self.guard);
+        let cx = cx.guarded_by(announcer);
+        let observed = &self.observed.clone();
         let run = async move {
             let kubelets = OldKubelet::among(action.impacts(), &cx.cluster, observed);
             let pods = Box::pin(ReadyPods::read(&cx, kubelets, observed)).await;
@@ -75,7 +78,16 @@ impl Engine {
             Box::pin(pods.wait(&cx)).await
         };
         let relay = async {
-            while let Some(progress) = arriving.recv().await {
+            loop {
+                let progress = tokio::select! {
+                    biased;
+                    Some(progress) = arriving.recv() => progress,
+                    Some(first) = announced.recv() => {
+                        self.record(&name, first, &mut announced);
+                        continue;
+                    }
+                    else => break,
+                };
                 if let ActionProgress::Line(line) = &progress {
                     output.push(line.clone());
                     if output.len() > LAST_LINES {

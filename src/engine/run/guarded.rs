@@ -45,11 +45,12 @@ fn proposal(purpose: Purpose, plan: &Plan) -> Proposal {
 }
 
 fn show(doubt: &Doubt, plan: &mut Plan) {
-    plan.warn(tr!(
-        "{thing} was changed after the run, and the run log has no checksums, so the rollback also \
-         reverts that change",
-        thing = doubt.thing
-    ));
+    let thing = &doubt.thing;
+    plan.warn(if doubt.is_interrupted {
+        tr!("{thing} may have been changed by someone else after the run was interrupted; the rollback also reverts that change", thing)
+    } else {
+        tr!("{thing} was changed after the run, and the run log has no checksums, so the rollback also reverts that change", thing)
+    });
     if let (Thing::File { host, path }, Some((now, restored))) = (&doubt.thing, &doubt.texts) {
         let host = HostName::new(host);
         let path = path.clone();

@@ -2,6 +2,7 @@
 
 mod actions;
 mod advise;
+mod announce;
 mod approve;
 mod attempt;
 mod begin;

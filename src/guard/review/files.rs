@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Review, keys::has_private_key};
+use super::{Judged, Review, keys::has_private_key};
 use crate::{
     cluster::HostName,
     guard::{Doubt, GuardError, Impact, Rule, Thing, ledger::Verdict},
@@ -50,6 +50,21 @@ impl Review<'_> {
             }
             (Effect::Restores { path, backup }, None) => self.check_restore(host, path, backup).await?,
             _ => {}
+        }
+        self.accept_generated(host).await
+    }
+
+    /// Ends the doubts about files whose content kubeadm has generated. Their host records that even if banister is killed.
+    async fn accept_generated(&mut self, host: &HostName) -> Result<(), GuardError> {
+        let Judged { doubts, states, .. } = &mut self.judged;
+        let is_open = |doubt: &Doubt| doubt.is_interrupted && doubt.thing.host().as_ref() == Some(host);
+        if doubts.iter().any(is_open)
+            && let Some(list) = self.remote.on(host).bytes(&self.site.generated).await?
+        {
+            let list = String::from_utf8_lossy(&list);
+            let is_listed = |sum: &str| list.lines().any(|line| line.split(' ').next() == Some(sum));
+            let sum_of = |doubt: &Doubt| states.get(&doubt.thing).and_then(|state| state.sum.clone());
+            doubts.retain(|doubt| !(is_open(doubt) && sum_of(doubt).is_some_and(|sum| is_listed(&sum))));
         }
         Ok(())
     }
@@ -114,7 +129,10 @@ impl Review<'_> {
     pub(super) fn apply(&mut self, verdict: Verdict, thing: Thing, texts: Option<(String, String)>) {
         let (found, fix) = match verdict {
             Verdict::Ours => return,
-            Verdict::Doubtful => return self.judged.doubts.push(Doubt { thing, texts }),
+            Verdict::Doubtful | Verdict::Unannounced => {
+                let is_interrupted = verdict == Verdict::Unannounced;
+                return self.judged.doubts.push(Doubt { thing, is_interrupted, texts });
+            }
             Verdict::Changed => (
                 tr!("{thing} was modified after banister last changed it", thing),
                 trs!(

@@ -58,7 +58,9 @@ fn findings(all: &[Finding], width: usize, detail: Detail) -> Vec<String> {
         if is_blocked { (Severity::Block, Severity::Warn) } else { (Severity::Warn, Severity::Info) };
     // The summary has the first expiry.
     let of = |severity| all.iter().filter(move |f| f.severity == severity && f.code != Code::CertFirst);
-    let headlines: Vec<_> = of(lesser).map(|finding| headline(finding, width)).collect();
+    // Without this note, the absence of a finding would suggest that the data is the same.
+    let skipped = of(Severity::Info).filter(|f| is_blocked && f.code == Code::EtcdHashesUnknown);
+    let headlines: Vec<_> = of(lesser).chain(skipped).map(|finding| headline(finding, width)).collect();
     of(urgent).map(|finding| in_full(finding, width)).chain([headlines.join("\n")]).collect()
 }
 

@@ -1,6 +1,6 @@
 //! Simulated `kubeadm join`. Each phase creates its part of the files that a master of kubeadm has.
 
-use std::{fmt::Write as _, path::Path};
+use std::{collections::BTreeSet, fmt::Write as _, path::Path};
 
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -11,8 +11,7 @@ use crate::{
     practice::{
         clock::epoch_ms,
         etcd::rules::{self, Asked},
-        files::Entry,
-        files::Kind,
+        files::{Entry, Kind, sha256},
         host::Host,
         ops::{Done, sh},
         units,
@@ -20,7 +19,7 @@ use crate::{
     },
     remote::{
         etcd::Version,
-        op::{JoinPhase, UnitVerb},
+        op::{JoinPhase, Owner, UnitVerb},
     },
 };
 
@@ -125,6 +124,22 @@ fn with_extras(manifest: &[u8], settings: &Value) -> Option<Bytes> {
 }
 
 pub fn join(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path) -> Result<Done, Done> {
+    let checksums = |world: &World| -> BTreeSet<String> {
+        let files = world.hosts.get(name).into_iter().flat_map(|host| host.files.below(Path::new(JoinPhase::DIR)));
+        files.filter_map(|(path, entry)| Some(format!("{}  {}\n", sha256(entry)?, path.display()))).collect()
+    };
+    let before = checksums(world);
+    let done = run_phase(world, name, phase, config);
+    let written: String = checksums(world).difference(&before).map(String::as_str).collect();
+    if let Some(host) = world.hosts.get_mut(name).filter(|_| !written.is_empty()) {
+        let list = JoinPhase::generated_list(config.parent().unwrap_or(config));
+        let text = host.files.text(&list).unwrap_or_default() + &written;
+        let _ = host.files.put(&list, text.into(), 0o644, Owner::root());
+    }
+    done
+}
+
+fn run_phase(world: &mut World, name: &HostName, phase: JoinPhase, config: &Path) -> Result<Done, Done> {
     let fatal = |why: String| Done::failed(1, format!("error execution phase {}: {why}\n", phase.words()));
     let settings = cluster_configuration(world).unwrap_or_default();
     let server = endpoint::discover(world, name, &config.with_file_name("admin.conf")).map_err(fatal)?;

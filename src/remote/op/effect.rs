@@ -190,6 +190,14 @@ impl Put {
 }
 
 impl JoinPhase {
+    /// The directory in which kubeadm generates its files.
+    pub const DIR: &str = "/etc/kubernetes";
+
+    /// The list of their checksums. It is next to the directory with the configuration of the join, and outlives it.
+    pub fn generated_list(join_dir: &Path) -> PathBuf {
+        join_dir.with_extension("sha256")
+    }
+
     fn effects(self) -> Vec<Effect> {
         let manifest = |program: Program| {
             Effect::writes(&Path::new(KUBEADM_MANIFESTS).join(format!("{}.yaml", program.name())), None)

@@ -11,7 +11,7 @@ use super::{
 use crate::remote::{
     clean,
     etcd::wal,
-    op::{Do, Look, Op, Put},
+    op::{Do, JoinPhase, Look, Op, Put},
 };
 
 /// Exit status of a read operation if the file or object does not exist. The files in `assets/scripts` use the number.
@@ -189,12 +189,12 @@ impl Do {
             Self::StopPods => script!("lib/cri.sh", "stop-pods.sh").render(),
             Self::PullImage { runtime, image } => node_setup::pull(runtime, image),
             Self::RemoveImage { runtime, image } => node_setup::remove(runtime, image),
-            // Its output is for people.
-            Self::KubeadmJoin { phase, config } => {
-                let phase = phase.words();
-                let config = qp(config);
-                format!("kubeadm join phase {phase} --config {config} >&2")
-            }
+            Self::KubeadmJoin { phase, config } => script!("kubeadm-join.sh")
+                .path("config", config)
+                .word("dir", JoinPhase::DIR)
+                .path("generated", &JoinPhase::generated_list(config.parent().unwrap_or(config)))
+                .args(phase.words().split(' '))
+                .render(),
             Self::StartBalancer { balancer } => balancer::start(balancer),
             Self::StopBalancer { balancer, addresses, is_pause } => balancer::stop(balancer, addresses, *is_pause),
             Self::PauseServer { balancer, path, server } => balancer::pause_server(balancer, path, server),

@@ -8,7 +8,7 @@ use crate::{
     engine::SharedReads,
     guard::{Identity, Mandate, Site},
     inspect::Observed,
-    remote::{HostReader, Reader, etcd::EtcdLook},
+    remote::{HostReader, Reader, etcd::EtcdLook, op::JoinPhase},
     steps::prelude::*,
 };
 
@@ -50,7 +50,13 @@ impl Ctx {
     pub fn site(&self, identity: Identity, mandate: Mandate) -> Site {
         let cluster = self.cluster.clone();
         let observed = self.observed.clone();
-        Site { cluster, observed, remote: self.remote.clone(), etcd: self.etcd.clone(), identity, mandate }
+        let generated = JoinPhase::generated_list(&self.join_dir());
+        Site { cluster, observed, remote: self.remote.clone(), etcd: self.etcd.clone(), identity, mandate, generated }
+    }
+
+    /// The directory on a new master that has the configuration of `kubeadm join` while that runs.
+    pub fn join_dir(&self) -> PathBuf {
+        self.backup_dir().join("join")
     }
 
     /// Checks a condition once, and lists everything that does not hold.

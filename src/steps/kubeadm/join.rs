@@ -21,14 +21,10 @@ pub(super) async fn kubeadm_settings(cx: &Ctx) -> Result<Option<Settings>> {
 }
 
 /// Directory for kubeadm's configuration and the administrator's kubeconfig, while a phase runs.
-pub(super) fn join_dir(cx: &Ctx) -> PathBuf {
-    cx.backup_dir().join("join")
-}
-
 /// Removes the files of a phase that was interrupted. It comes last in an undo: a host that does not answer must not
 /// keep its member or its node.
 pub(super) fn undo_join(cx: &Ctx, node: &Node, plan: &mut Plan) {
-    plan.undo_run(&node.name, Do::RemoveTree { path: join_dir(cx) });
+    plan.undo_run(&node.name, Do::RemoveTree { path: cx.join_dir() });
 }
 
 /// Whether etcd's static pod has started as a member on this new master. Then its files are in use.
@@ -48,7 +44,7 @@ pub(super) async fn kubeadm_join(cx: &Ctx, node: &Node, phases: &[JoinPhase], pl
         return fail(trs!("ConfigMap kubeadm-config is missing or unreadable; restore it, then run again"));
     };
     let source = &cx.source().name;
-    let kubeconfig = join_dir(cx).join("admin.conf");
+    let kubeconfig = cx.join_dir().join("admin.conf");
     let theirs = cx.on(source).stat(&cx.layout(source).kube.admin_conf).await?;
     let config = join_configuration(cx, node, &settings, &kubeconfig).await?;
     let join = Join {

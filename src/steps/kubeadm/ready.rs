@@ -1,11 +1,6 @@
 //! Waits until the new master serves the API, and completes what `kubeadm join` does after etcd has joined.
 
-use super::{
-    join::{join_dir, source_kubelet},
-    kubelet_access::KubeletAccess,
-    role,
-    status::NewStatus,
-};
+use super::{join::source_kubelet, kubelet_access::KubeletAccess, role, status::NewStatus};
 use crate::{
     actions::{
         bootstrap::{Awaited, MarkRole, Registered, WakeKubelet},
@@ -66,7 +61,7 @@ impl StepOn<Node> for Ready {
     type State = Readiness;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Readiness> {
-        let credentials = vec![cx.layout(node).kube.dir.join(BOOTSTRAP), join_dir(cx)];
+        let credentials = vec![cx.layout(node).kube.dir.join(BOOTSTRAP), cx.join_dir()];
         let ((at, api), runtime, listeners) =
             tokio::try_join!(cx.kube(), runtime_unit(cx, node), units::listeners(cx, &cx.source().name))?;
         let (has_former_key, role, status, mut missing) = tokio::try_join!(
@@ -119,8 +114,8 @@ impl StepOn<Node> for Ready {
         }
         // Also before kubelet's start has created it: one question can cover both steps.
         plan.run(host, Do::RemoveFiles { paths: vec![kube.dir.join(BOOTSTRAP)] });
-        if seen.left_over.iter().any(|file| file.path == join_dir(cx)) {
-            plan.run(host, Do::RemoveTree { path: join_dir(cx) });
+        if seen.left_over.iter().any(|file| file.path == cx.join_dir()) {
+            plan.run(host, Do::RemoveTree { path: cx.join_dir() });
         }
         if let Some(status) = seen.status {
             status.write(&seen.at, cx.backup_path(ABOUT.kind, format!("kubeadm-config-{host}.json").as_ref()), plan);

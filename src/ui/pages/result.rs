@@ -114,7 +114,9 @@ fn add_changes(model: &Model, lines: &mut Lines) {
     lines.fact(trs!("can lose"), &margins, Tone::Strong);
     let done = model.run.steps.iter().filter(|step| matches!(step.state, StepState::Done(_)));
     let plans = done.clone().filter_map(StepRow::view);
-    let files: BTreeSet<_> = plans.clone().flat_map(|plan| &plan.diffs).map(|diff| (&diff.host, &diff.path)).collect();
+    let restored = plans.clone().flat_map(|plan| &plan.restored).map(|(host, path)| (host, path));
+    let edited = plans.clone().flat_map(|plan| &plan.diffs).map(|diff| (&diff.host, &diff.path));
+    let files: BTreeSet<_> = edited.chain(restored).collect();
     let certs: BTreeSet<_> = plans.clone().flat_map(|plan| &plan.certs).map(|cert| (&cert.host, &cert.path)).collect();
     let actions = plans.map(|plan| plan.actions.len()).sum::<usize>();
     let changed = tr!(

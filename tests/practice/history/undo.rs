@@ -4,10 +4,10 @@ use std::{fs, path::PathBuf};
 
 use banister::{
     engine::Outcome,
-    procedures::{Defrag, Renew, Rollback, RunLogDir, RunLogs, Undo, history},
+    procedures::{Defrag, Goal, Masters, Renew, Rollback, RunLogDir, RunLogs, Undo, history},
 };
 
-use crate::practice::restore::outage::Outage;
+use crate::practice::restore::outage::{Kill, Outage};
 
 fn cluster() -> Outage {
     let mut outage = Outage::new("kubeadm");
@@ -75,4 +75,36 @@ async fn a_damaged_run_log_prevents_only_its_own_undo() {
         listed.unwrap();
         assert_eq!(findings, [false, true, false, false]);
     }
+}
+
+/// Kills a command after an operation, and edits a file at once.
+async fn assert_edit_is_noticed(mut outage: Outage, goal: impl Into<Goal>, last: &'static str, file: &str) {
+    outage.kill = Some(Kill::After(last));
+    assert_eq!(outage.run_all(goal).await.outcome, None);
+    let practice = outage.desk.practice.clone();
+    let text = practice.read_text(file).unwrap();
+    practice.write_text(file, &format!("{text}# mine\n")).unwrap();
+    let (host, path) = file.split_once(':').unwrap();
+    outage.assert_blocked(Undo, &format!("{path} on {host} may have been changed by someone else")).await;
+    practice.write_text(file, &text).unwrap();
+    outage.run_all(Undo).await.ends(Outcome::Done);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_edit_right_after_a_crash_is_not_taken_for_a_renewed_file() {
+    let path = "/etc/kubernetes/scheduler.conf";
+    assert_edit_is_noticed(cluster(), Renew::ALL, path, &format!("master01:{path}")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_edit_right_after_a_crash_is_not_taken_for_a_file_of_kubeadm() {
+    let mut outage = Outage::with_empty_hosts("kubeadm", 1);
+    outage.has_referee = false;
+    assert_edit_is_noticed(
+        outage,
+        Masters,
+        "control-plane-prepare kubeconfig",
+        "master04:/etc/kubernetes/scheduler.conf",
+    )
+    .await;
 }
