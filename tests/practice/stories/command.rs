@@ -95,6 +95,8 @@ struct Seen {
     referee: Referee,
     operations: usize,
     has_changed: bool,
+    /// Whether the plan of a step that has changed something showed a rollback.
+    has_rollback: bool,
     outage_was_announced: bool,
     last_error: Option<String>,
     wrong: Option<Wrong>,
@@ -135,6 +137,7 @@ impl Attendant {
                 .with(|world| Referee::of(world, may_end_quorum).with_forgotten(forgotten(world, &session.cluster))),
             operations: 0,
             has_changed: false,
+            has_rollback: false,
             outage_was_announced: false,
             last_error: None,
             wrong: None,
@@ -222,8 +225,8 @@ impl Attendant {
         self.seen.lock().unwrap().acting.is_some()
     }
 
-    pub fn has_approved_only(&self, kinds: &[&str]) -> bool {
-        self.seen.lock().unwrap().kinds.iter().all(|kind| kinds.contains(kind))
+    pub fn has_rollback(&self) -> bool {
+        self.seen.lock().unwrap().has_rollback
     }
 
     pub fn has_approved_step(&self, kind: &str) -> bool {
@@ -333,6 +336,7 @@ impl Attendant {
         let mut seen = self.seen.lock().unwrap();
         let changes = |acting: &Approved| acting.plan.risk > Risk::ReadOnly && !acting.step.kind.starts_with("backup.");
         seen.has_changed |= seen.acting.as_ref().is_some_and(changes);
+        seen.has_rollback |= seen.acting.as_ref().is_some_and(|one| changes(one) && !one.plan.undo.actions.is_empty());
         seen.operations += 1;
         seen.operations - 1
     }

@@ -113,8 +113,6 @@ struct Site {
     can_undo: Option<JumpHost>,
     /// The jump hosts whose unfinished addition may include a master that someone has since joined with kubeadm.
     overtaken: BTreeSet<JumpHost>,
-    /// Whether someone has run `kubeadm certs renew`.
-    was_renewed_by_hand: bool,
     /// Whether etcd has neither lost its data nor been restored, so that retention has no reason to keep more backups.
     has_one_history: bool,
 }
@@ -139,7 +137,6 @@ impl Stage {
                 known_to: BTreeSet::new(),
                 can_undo: None,
                 overtaken: BTreeSet::new(),
-                was_renewed_by_hand: false,
                 has_one_history: true,
             };
             site.rest().await;
@@ -297,19 +294,14 @@ impl Site {
 
     fn has_undo(&self, command: &Command, told: &Told, attendant: &Attendant) -> bool {
         let is_reversible = match command.verb {
-            // These last steps of an add have no undo, so `undo` turns to an earlier run, whose files kubeadm has changed.
-            Verb::Apply(_)
-                if attendant.has_approved_only(&["kubeadm.ready", "balancer.update"]) && self.was_renewed_by_hand =>
-            {
-                false
-            }
             // `undo` never removes a member that it has not added.
             Verb::Apply(_) if self.overtaken.contains(&command.from) => false,
             Verb::Apply(_) => self.file.masters.values().all(|listed| *listed == Listed::Stays),
             Verb::Renew(_) => true,
             _ => false,
         };
-        is_reversible && told.has_changed && told.ended.ending == Ending::Done
+        // The last steps of an add and the renewal of expired certificates have no rollback.
+        is_reversible && attendant.has_rollback() && told.ended.ending == Ending::Done
     }
 
     fn judge_backups(&self, verb: &Verb, told: &Told, before: &Backups, now: &Backups) -> Option<Wrong> {
@@ -354,7 +346,6 @@ impl Site {
 
     async fn change(&mut self, change: Change) {
         self.can_undo = None;
-        self.was_renewed_by_hand |= matches!(change, Change::CertsRenew(_));
         self.has_one_history &= !matches!(change, Change::StartsEmpty | Change::LosesData(_));
         if change == Change::CertsRenew(None) {
             // One after the other, as kubeadm's guide says.
