@@ -257,6 +257,57 @@ backup.trial:
         why: >-
           etcd 原样保存加密后的值。轮换密钥后，较早的快照仍然需要旧密钥。
 
+backup.outdated:
+  permanent: true
+  expected_seconds: 2
+  en:
+    title: "Delete outdated copies"
+    what: >-
+      Deletes the snapshots, kubeconfigs and rollback copies of earlier changes, on the hosts and on this machine. It
+      keeps those of the last three changes, the latest snapshot, and everything that `banister undo` can still use.
+    why: >-
+      These copies contain private keys and every Secret, and each change adds more. Backups, restores and unfinished
+      changes are never affected. If this step fails or you decline it, the change still succeeds.
+    runbook: >-
+      The runbook has no such step.
+    verify: All copies that were due for deletion have been deleted.
+    undo:
+      short: "none: the copies are deleted"
+      until: "not possible"
+      cost: "none; no rollback needs them"
+  zh:
+    title: "删除过时的副本"
+    what: >-
+      删除主机和本机上之前的变更留下的快照、kubeconfig 和回滚副本。最近三次变更的副本、最新的快照，以及 `banister undo` 仍会用到的内容都会保留。
+    why: >-
+      这些副本包含私钥和所有 Secret，而且每次变更都会增加。备份、恢复任务和未完成的变更不受影响。即使这一步失败或被拒绝，变更仍算成功。
+    runbook: >-
+      手册中没有这一步。
+    verify: 应删除的副本均已删除。
+    undo:
+      short: "无：副本已删除"
+      until: "无法回滚"
+      cost: "无；任何回滚都不需要它们"
+  questions:
+    outdated-copies:
+      answer: fixed
+      en:
+        ask: Why is an old rollback copy still sensitive?
+        choices:
+          - A renewal keeps the private keys
+          - kubelet reads it after a reboot
+          - It contains the password for the SSH login
+        why: >-
+          Only a rotation replaces keys, so those in a copy from a year ago usually still work.
+      zh:
+        ask: 为什么旧的回滚副本仍然敏感？
+        choices:
+          - 续期不会更换原有的私钥
+          - 重启后会被读取
+          - 其中包含 SSH 登录使用的密码
+        why: >-
+          只有轮换才会更换密钥，因此一年前的副本中的密钥通常仍然有效。
+
 backup.prune:
   permanent: true
   expected_seconds: 1
@@ -4184,6 +4235,57 @@ master.retire:
         why: >-
           两个 voter 的 quorum 为 2。如果先停止一个，`etcdctl member remove` 就会失败。
 
+master.wipe:
+  permanent: true
+  expected_seconds: 2
+  en:
+    title: Delete the keys on {host}
+    what: >-
+      Deletes all of banister's rollback copies from the removed host, including its etcd data and the keys of a CA
+      rotation. Other files with credentials for the cluster are listed, and are not deleted.
+    why: >-
+      The copies contain keys that still work, and the etcd data contains every Secret. This step runs only after the
+      remaining cluster is verified, and never deletes the last copy of a CA key.
+    runbook: >-
+      The runbook does not cover removing a master.
+    verify: No rollback copies are left on the host.
+    undo:
+      short: "none: the copies are deleted"
+      until: not possible
+      cost: none; the remaining masters have their own keys and data
+  zh:
+    title: 删除 {host} 上的密钥
+    what: >-
+      删除已移除主机上 banister 的所有回滚副本，包括其 etcd 数据和 CA 轮换的密钥。其他包含集群凭据的文件只列出，不删除。
+    why: >-
+      这些副本包含仍然有效的密钥，etcd 数据则包含所有 Secret。这一步只在其余集群通过验证后执行，且不会删除 CA 私钥的最后一份副本。
+    runbook: >-
+      手册没有移除 master 的步骤。
+    verify: 该主机上已没有回滚副本。
+    undo:
+      short: 无：副本已删除
+      until: 无法回滚
+      cost: 无；其余 master 有各自的密钥和数据
+  questions:
+    wipe-keys:
+      answer: fixed
+      en:
+        ask: Why are the keys on a removed master still a risk?
+        choices:
+          - The cluster still accepts them
+          - Its kubelet would renew them daily
+          - etcd would add it again
+        why: >-
+          Kubernetes cannot revoke a certificate, and removing a master changes neither the CAs nor the service account key.
+      zh:
+        ask: 为什么已移除的 master 上的密钥仍有风险？
+        choices:
+          - 集群仍然接受这些密钥
+          - 它的 kubelet 会每天续期这些密钥
+          - etcd 会重新添加它
+        why: >-
+          Kubernetes 无法吊销证书，而移除 master 既不会更换 CA，也不会更换服务账号密钥。
+
 kubeadm.endpoint:
   expected_seconds: 30
   en:
@@ -5704,7 +5806,7 @@ change.record:
     title: Record the start of the change
     what: >-
       Records on each master that the change has begun, and which components have to restart. In a CA rotation, it also
-      stores the old and the new keys there, readable only by root. This step restarts nothing, but the next ones do.
+      stores each new key on the hosts that have the old one, readable only by root. This step restarts nothing, but the next ones do.
     why: >-
       Once the files are replaced, they no longer show which restarts are still needed. With this record, you can
       continue an interrupted run, even from a different jump host. The step counts as disruptive because the change
@@ -5722,7 +5824,7 @@ change.record:
     interrupts: 后续步骤要重启的组件
     title: 记录变更开始
     what: >-
-      在每台 master 上记录变更已开始，以及需要重启的组件。轮换 CA 时，还会保存新旧密钥，只有 root 能读取。这一步不重启任何组件，但后续步骤会重启。
+      在每台 master 上记录变更已开始，以及需要重启的组件。轮换 CA 时，还会把每个新密钥保存到已有对应旧密钥的主机上，只有 root 能读取。这一步不重启任何组件，但后续步骤会重启。
     why: >-
       文件替换后，就无法再从文件判断还有哪些组件需要重启。有了这份记录，即使换一台跳板机也能继续中断的任务。变更必须经过重启才能完成，因此这一步按会中断服务的步骤处理。
     runbook: >-
@@ -6110,7 +6212,7 @@ change.finish:
     title: Finish the change
     what: >-
       Marks a recorded change as finished on the masters, and saves the current admin kubeconfig on this machine.
-      Deletes the temporary files and stored keys that are no longer needed, and lists what you have to update yourself.
+      Deletes the temporary files and copies of keys that are no longer needed, and lists what you have to update yourself.
       If no change is recorded as unfinished, it changes nothing.
     why: >-
       Until this step, `banister check` reports the change as unfinished. Kubeconfigs outside the cluster are not
@@ -6125,7 +6227,7 @@ change.finish:
   zh:
     title: 完成变更
     what: >-
-      在 master 上把已记录的变更标记为完成，并将当前的管理员 kubeconfig 保存到本机。删除不再需要的临时文件和暂存密钥，并列出需要你自行更新的内容。如果没有未完成的变更记录，则不作改动。
+      在 master 上把已记录的变更标记为完成，并将当前的管理员 kubeconfig 保存到本机。删除不再需要的临时文件和密钥副本，并列出需要你自行更新的内容。如果没有未完成的变更记录，则不作改动。
     why: >-
       在这一步之前，`banister check` 会报告变更未完成。集群外的 kubeconfig 不会被更新，因此你的 kubeconfig 中可能仍是旧的 CA、证书或地址。
     runbook: >-

@@ -1,16 +1,13 @@
 //! Gives the operator a copy of the administrator's kubeconfig that needs no other file.
 
-use std::{
-    io::Write,
-    os::unix::fs::DirBuilderExt,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::json;
 
-use super::{Action, ActionContext, ActionError, ShortCommand, Shown};
+use super::{Action, ActionContext, ActionError, ShortCommand, Shown, copy::through_age};
 use crate::{
+    backups::{PrivateFile, PublicKey},
     cluster::{ApiEndpoint, HostName, url},
     formats::kubeconfig::{self, Kubeconfig, Pem},
     guard::Impact,
@@ -25,6 +22,7 @@ pub struct FetchAdminConfig {
     pub at: ApiAt,
     /// The path on this machine.
     pub to: PathBuf,
+    pub encrypt_to: Vec<PublicKey>,
 }
 
 struct Flattened {
@@ -76,14 +74,13 @@ impl FetchAdminConfig {
     }
 }
 
-pub(crate) fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
-    let dir = path.parent().unwrap_or(path);
-    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
-    let mut new = tempfile::NamedTempFile::new_in(dir)?;
-    new.write_all(text.as_bytes())?;
-    new.as_file().sync_all()?;
-    new.persist(path)?;
-    Ok(())
+pub(crate) fn write_private(path: &Path, text: &str, to: &[PublicKey]) -> Result<(), ActionError> {
+    let write = || {
+        let mut file = PrivateFile::create(path, to)?;
+        file.append(text.as_bytes())?;
+        file.finish()
+    };
+    write().map_err(|why| ActionError::Local { path: path.to_owned(), why: why.to_string() })
 }
 
 impl Action for FetchAdminConfig {
@@ -93,7 +90,8 @@ impl Action for FetchAdminConfig {
 
     fn shown(&self) -> Shown {
         let view = format!("kubectl --kubeconfig {} config view --minify --flatten", file(&self.at.kubeconfig));
-        let command = format!("(umask 077; {} >{})", over_ssh(&HostName::new(&self.at.host), &view), file(&self.to));
+        let read = over_ssh(&HostName::new(&self.at.host), &view);
+        let command = format!("(umask 077; {read}{} >{})", through_age(&self.encrypt_to), file(&self.to));
         Shown {
             host: None,
             title: tr!("save the admin kubeconfig and its CAs on this machine (0600)"),
@@ -104,9 +102,7 @@ impl Action for FetchAdminConfig {
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let Flattened { kubeconfig, cas } = self.flatten(cx).await?;
-        for (path, text) in [(self.to.clone(), kubeconfig), (self.to.with_file_name(Self::BUNDLE), cas)] {
-            write_private(&path, &text).map_err(|why| ActionError::Local { path, why: why.to_string() })?;
-        }
-        Ok(())
+        write_private(&self.to, &kubeconfig, &self.encrypt_to)?;
+        write_private(&self.to.with_file_name(Self::BUNDLE), &cas, &[])
     }
 }

@@ -9,7 +9,7 @@ use std::{
 
 use futures::future::select;
 use tokio::{
-    io::{AsyncWrite, AsyncWriteExt, BufReader, DuplexStream},
+    io::{AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream},
     sync::mpsc::UnboundedSender,
 };
 
@@ -19,11 +19,12 @@ use super::{
     fail,
 };
 use crate::{
+    backups::{PrivateFile, PublicKey},
     cluster::HostName,
     guard::Impact,
     remote::{
         Io, Look, Op, Put,
-        op::{Owner, sha256_of},
+        op::Owner,
         short::{file, files, install, over_ssh, word},
     },
 };
@@ -241,7 +242,7 @@ impl Action for SendFile {
     }
 }
 
-/// Fetches a file from a host to the operator's machine (mode 0600). The file gets its name only after its sha256
+/// Fetches a snapshot from a host to the operator's machine (mode 0600). The file gets its name only after its sha256
 /// matches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FetchFile {
@@ -249,6 +250,9 @@ pub struct FetchFile {
     pub path: PathBuf,
     /// File on the operator's machine. Its directory is created if needed (0700).
     pub local: PathBuf,
+    /// The snapshot has at least this revision.
+    pub revision: i64,
+    pub encrypt_to: Vec<PublicKey>,
 }
 
 impl Action for FetchFile {
@@ -269,7 +273,8 @@ impl Action for FetchFile {
             ),
             commands: tr!("# on {source}:\n{script}", source = self.from, script = read.script()),
             short: vec![ShortCommand::anywhere(format!(
-                "{fetch} | install -D -m 600 /dev/stdin {}",
+                "{fetch}{} | install -D -m 600 /dev/stdin {}",
+                through_age(&self.encrypt_to),
                 file(&self.local)
             ))],
         }
@@ -280,47 +285,42 @@ impl Action for FetchFile {
         let Some(sha) = state.sha256 else {
             return fail(tr!("{source}: {path} is not a file", source = self.from, path = self.path.display()));
         };
-        let partial = self.local.with_added_extension("partial");
-        let result = match self.receive(cx, &partial, state.size).await {
-            Ok(got) if got == sha => {
-                return tokio::fs::rename(&partial, &self.local).await.map_err(|e| local(&self.local, &e));
-            }
-            Ok(_) => fail(tr!(
-                "the copy of {path} from {source} has a different sha256; run again",
-                path = self.path.display(),
-                source = self.from
-            )),
-            Err(e) => Err(e),
-        };
-        let _ = tokio::fs::remove_file(&partial).await;
-        result
+        let not_written = |error| local(&self.local, &error);
+        let mut file = PrivateFile::create(&self.local, &self.encrypt_to).map_err(not_written)?;
+        let read = Op::Look(Look::ReadFile { path: self.path.clone() });
+        let (writer, reader) = pipe(cx, state.size, state.size);
+        let io = Io { stdout: Some(Box::pin(writer)), ..Io::default() };
+        let (ran, stored) = tokio::join!(cx.run(&self.from, &read, io), store(reader, &mut file));
+        stored.map_err(not_written)?;
+        ran?.checked(&self.from, &read)?;
+        if finish_snapshot(file, sha, self.revision).await.map_err(not_written)? {
+            return Ok(());
+        }
+        fail(tr!(
+            "the copy of {path} from {source} has a different sha256; run again",
+            path = self.path.display(),
+            source = self.from
+        ))
     }
 }
 
-impl FetchFile {
-    /// Writes the file to `partial` and returns its sha256.
-    async fn receive(&self, cx: &ActionContext, partial: &Path, size: u64) -> Result<String, ActionError> {
-        let dir = self.local.parent().unwrap_or(Path::new("."));
-        tokio::fs::DirBuilder::new().recursive(true).mode(0o700).create(dir).await.map_err(|e| local(dir, &e))?;
-        let _ = tokio::fs::remove_file(partial).await;
-        let mut options = tokio::fs::OpenOptions::new();
-        options.write(true).create_new(true).mode(0o600);
-        let mut file = options.open(partial).await.map_err(|e| local(partial, &e))?;
-        let read = Op::Look(Look::ReadFile { path: self.path.clone() });
-        let (writer, reader) = pipe(cx, size, size);
-        let io = Io { stdout: Some(Box::pin(writer)), ..Io::default() };
-        let store = async {
-            tokio::io::copy_buf(&mut BufReader::with_capacity(64 << 10, reader), &mut file).await?;
-            // Some write errors appear only at the flush.
-            file.flush().await?;
-            file.sync_all().await?;
-            sha256_of(partial).await
-        };
-        let (ran, stored) = tokio::join!(cx.run(&self.from, &read, io), store);
-        let stored = stored.map_err(|e| local(partial, &e))?;
-        ran?.checked(&self.from, &read)?;
-        Ok(stored)
+async fn store(mut from: DuplexStream, to: &mut PrivateFile) -> std::io::Result<()> {
+    let mut piece = vec![0; 64 << 10];
+    while let count @ 1.. = from.read(&mut piece).await? {
+        to.append(&piece[..count])?;
     }
+    Ok(())
+}
+
+/// Runs [`PrivateFile::finish_snapshot`], which reads the whole file.
+pub(super) async fn finish_snapshot(file: PrivateFile, sha256: String, revision: i64) -> std::io::Result<bool> {
+    tokio::task::spawn_blocking(move || file.finish_snapshot(&sha256, revision)).await?
+}
+
+/// The part of a pipeline that encrypts. It is empty without recipients.
+pub(super) fn through_age(to: &[PublicKey]) -> String {
+    let flags: Vec<_> = to.iter().map(|key| format!("-r {}", key.as_str())).collect();
+    if to.is_empty() { String::new() } else { format!(" | age {}", flags.join(" ")) }
 }
 
 pub(super) fn local(path: &Path, error: &std::io::Error) -> ActionError {

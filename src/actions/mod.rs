@@ -25,6 +25,7 @@ pub mod issue;
 pub mod kube;
 pub mod kubeadm;
 pub mod kubelet_cert;
+pub mod local;
 pub mod lock;
 pub mod peer_urls;
 pub mod proxy;

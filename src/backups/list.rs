@@ -51,7 +51,10 @@ impl Listed {
 }
 
 pub(super) fn sha256_of(path: &Path) -> io::Result<String> {
-    let mut file = fs::File::open(path)?;
+    sha256_from(fs::File::open(path)?)
+}
+
+pub(super) fn sha256_from(mut file: impl Read) -> io::Result<String> {
     let mut sum = Context::new(&SHA256);
     let mut piece = vec![0; 1 << 20];
     while let count @ 1.. = file.read(&mut piece)? {

@@ -3,10 +3,10 @@
 
 mod error;
 mod history;
-mod key;
 mod lineage;
 mod list;
 mod manifest;
+mod private;
 mod read;
 mod retention;
 mod stream;
@@ -14,10 +14,13 @@ mod write;
 
 pub use error::{BackupError, Problem};
 pub use history::{History, KubeSystem, Lineage, Point, Suspicion};
-pub use key::PublicKey;
 pub use lineage::Live;
 pub use list::{Listed, list, remove};
 pub use manifest::{Blob, Certificate, Contents, Entry, Kind, Manifest, Master, Summary};
-pub use read::{Backup, LARGEST_PART, is_backup};
+pub use private::{Note, PrivateFile, is_encrypted, is_snapshot, name_for};
+pub use read::{Backup, LARGEST_PART, is_backup, open_snapshot};
 pub use retention::{Retention, assumed_keep, ca_keys};
+pub use stream::Source;
 pub use write::{Draft, free_space, remove_drafts};
+
+pub use crate::pki::recipient::PublicKey;

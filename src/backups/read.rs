@@ -11,18 +11,40 @@ use ring::digest::{Context, SHA256};
 use serde_json::Value;
 
 use super::{
-    error::{BackupError, Problem, damaged},
+    error::{BackupError, Problem, damaged, unreadable},
     manifest::{Blob, Contents, FORMAT, MANIFEST, Manifest, Master, SNAPSHOT, SUMS, Summary},
-    stream::{self, BLOCK, Container, Keys},
+    private::is_snapshot,
+    stream::{self, BLOCK, Container, Source},
 };
-use crate::{pki::hex, remote::SecretBytes};
+use crate::{
+    pki::{hex, recipient::Keys},
+    remote::SecretBytes,
+};
 
 /// Limit for each part but the snapshot, in bytes.
 pub const LARGEST_PART: u64 = 32 << 20;
 
-/// Tells a backup from an etcd snapshot, by its first bytes.
+/// Tells a backup from an etcd snapshot, by its first bytes. If those are encrypted, only its name tells.
 pub fn is_backup(path: &Path) -> bool {
-    matches!(Container::of(path), Ok(Some(_)))
+    match Container::of(path) {
+        Ok(Some(Container::Tar)) => true,
+        Ok(Some(Container::Age)) => !is_snapshot(path),
+        Ok(None) | Err(_) => false,
+    }
+}
+
+/// The snapshot in a backup, or in a file of its own. Both can be encrypted.
+pub fn open_snapshot(path: &Path, identity: Option<&Path>) -> Result<Box<dyn Source>, BackupError> {
+    if Container::of(path).map_err(unreadable(path))?.is_none() {
+        return Ok(Box::new(std::fs::File::open(path).map_err(unreadable(path))?));
+    }
+    let keys = identity.map(stream::read_keys).transpose()?.unwrap_or_default();
+    let mut source = stream::open(path, &keys)?;
+    if Container::at_start_of(&mut source).map_err(damaged(path))? == Some(Container::Tar) {
+        return Ok(Box::new(Backup::with_keys(path, keys)?.snapshot()?));
+    }
+    source.rewind().map_err(damaged(path))?;
+    Ok(source)
 }
 
 /// A backup of full length, whose files match their checksums. Only [`Self::verify`] reads the whole snapshot.

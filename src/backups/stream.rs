@@ -7,14 +7,13 @@ use std::{
 };
 
 use super::error::{BackupError, Problem, damaged, unreadable};
+use crate::pki::recipient::Keys;
 
 /// Size of a header of tar. Content is padded to it, and two empty ones end an archive.
 pub(super) const BLOCK: u64 = 512;
 const LARGEST_KEY_FILE: u64 = 1 << 20;
 
-pub(super) type Keys = Vec<Box<dyn age::Identity + Send + Sync>>;
-
-pub(super) trait Source: Read + Seek + Send {}
+pub trait Source: Read + Seek + Send {}
 
 impl<T: Read + Seek + Send> Source for T {}
 
@@ -26,8 +25,12 @@ pub(super) enum Container {
 
 impl Container {
     pub fn of(path: &Path) -> io::Result<Option<Self>> {
+        Self::at_start_of(File::open(path)?)
+    }
+
+    pub fn at_start_of(content: impl Read) -> io::Result<Option<Self>> {
         let mut start = Vec::new();
-        File::open(path)?.take(BLOCK).read_to_end(&mut start)?;
+        content.take(BLOCK).read_to_end(&mut start)?;
         if start.starts_with(b"age-encryption.org/") {
             return Ok(Some(Self::Age));
         }

@@ -6,55 +6,20 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use age::stream::StreamWriter;
 use tempfile::NamedTempFile;
 
 use super::{
     Backup,
     error::{BackupError, unwritable},
-    key::{PublicKey, encryptor},
     list::{Record, create_dir_of, sha256_of},
     manifest::{Contents, FORMAT, MANIFEST, Manifest, SNAPSHOT, SUMS, Versioned},
-    stream::{BLOCK, Keys},
+    private::Sink,
+    stream::BLOCK,
 };
-use crate::remote::op::Owner;
+use crate::{pki::recipient::PublicKey, remote::op::Owner};
 
 /// Start of the name of an unfinished backup.
 const DRAFT: &str = ".banister-partial-";
-
-enum Sink {
-    Plain(File),
-    /// With a key that opens it.
-    Encrypted(Box<StreamWriter<File>>, Keys),
-}
-
-impl Sink {
-    fn new(file: File, to: &[PublicKey]) -> io::Result<Self> {
-        if to.is_empty() {
-            return Ok(Self::Plain(file));
-        }
-        let (encryptor, own) = encryptor(to)?;
-        Ok(Self::Encrypted(Box::new(encryptor.wrap_output(file)?), own))
-    }
-
-    fn writer(&mut self) -> &mut dyn Write {
-        match self {
-            Self::Plain(file) => file,
-            Self::Encrypted(stream, _) => stream,
-        }
-    }
-
-    /// Ends the archive after a last part of `size` bytes. Returns the keys that open it.
-    fn finish(mut self, size: u64) -> io::Result<Keys> {
-        io::copy(&mut io::repeat(0).take(size.next_multiple_of(BLOCK) - size + 2 * BLOCK), self.writer())?;
-        let (file, keys) = match self {
-            Self::Plain(file) => (file, Vec::new()),
-            Self::Encrypted(stream, own) => (stream.finish()?, own),
-        };
-        file.sync_all()?;
-        Ok(keys)
-    }
-}
 
 /// A backup that lacks the bytes of its snapshot. Dropping it deletes its file.
 pub struct Draft {
@@ -84,10 +49,12 @@ impl Draft {
 
     /// Verifies the backup, lists it in `dir`, and gives it its name. For `progress`, see [`Backup::verify`].
     pub fn finish(self, dir: &Path, progress: impl FnMut(u64)) -> Result<(), BackupError> {
-        let Self { path, file, sink, snapshot_size } = self;
+        let Self { path, file, mut sink, snapshot_size } = self;
         let failed = unwritable(&path);
         let is_encrypted = matches!(sink, Sink::Encrypted(..));
-        let backup = Backup::with_keys(file.path(), sink.finish(snapshot_size).map_err(&failed)?)?;
+        let padding = snapshot_size.next_multiple_of(BLOCK) - snapshot_size + 2 * BLOCK;
+        io::copy(&mut io::repeat(0).take(padding), sink.writer()).map_err(&failed)?;
+        let backup = Backup::with_keys(file.path(), sink.finish().map_err(&failed)?)?;
         backup.verify(progress)?;
         if path.exists() {
             return Err(failed(io::ErrorKind::AlreadyExists.into()));

@@ -10,6 +10,10 @@ const PREFIX: &str = "banister-";
 const COMPLETE: &str = ".complete";
 /// The procedure that adds masters.
 pub const ADD: &str = "add";
+/// The procedure that rotates the CAs.
+pub const ROTATE: &str = "rotate";
+/// The procedure that follows masters to new addresses.
+pub const MOVE: &str = "move";
 const TIME: &str = "%Y%m%dT%H%M%SZ";
 
 /// Maximum age of a directory that a run continues with, if only its name tells about it.

@@ -6,7 +6,7 @@ use super::{
     ApiEndpoint, BinarySource, Change, DnsNames, EtcdRuns, FirewallChoice, HostList, HostName, Installed, Layout,
     Layouts, MaxUnavailable, Node, PackageChoice, Ports, Role, SshSettings, Thresholds,
 };
-use crate::lang::Lang;
+use crate::{lang::Lang, pki::recipient::PublicKey};
 
 /// A remark about a valid file, for example about an even number of masters.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,6 +68,8 @@ pub struct Cluster {
     pub restart_etcd: bool,
     /// The installer's Ansible inventory on this machine. It is only read, for the advice after a change.
     pub inventory: Option<PathBuf>,
+    /// The age recipients for everything with secrets that banister saves on this machine.
+    pub encrypt_to: Vec<PublicKey>,
     /// From the flags of `banister check`.
     pub thresholds: Thresholds,
     pub notices: Vec<Notice>,

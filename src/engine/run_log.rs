@@ -51,6 +51,9 @@ pub enum Record {
         banister: String,
         /// Name of the dated backup directory.
         stamp: String,
+        /// Whether the run was to go through its last phase. `None` before 0.3.0, whose rollback copies are never pruned.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        has_all_phases: Option<bool>,
     },
     /// The cluster that this run works on.
     Cluster(Identity),

@@ -139,6 +139,11 @@ pub trait Step: Send + Sync {
         false
     }
 
+    /// Whether it only tidies up, so that the run succeeds even if this step fails or is declined.
+    fn is_optional(&self) -> bool {
+        false
+    }
+
     /// Whether the commands of later steps depend on its result, so that no question can show them before it has run.
     fn ends_question(&self) -> bool {
         false

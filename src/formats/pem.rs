@@ -12,6 +12,9 @@ const END: &str = "-----END ";
 /// The words by which a search finds such a text. The second one is the first in base64.
 pub const MARKS: [&str; 2] = [BEGIN, "LS0tLS1CRUdJTi"];
 
+/// The words that mark a private key, in a PEM file and in a kubeconfig.
+pub const KEY_MARKS: [&str; 2] = ["PRIVATE KEY-----", "client-key-data"];
+
 /// Any encoded block is longer than this, and any line of a block is shorter.
 const SHORTEST_ENCODED: usize = 120;
 

@@ -8,7 +8,7 @@ use std::{
 use super::{Identity, Impact};
 use crate::{
     cluster::{BackupName, Cluster, HostName, Node},
-    inspect::Observed,
+    inspect::{Observed, transition::Vault},
     remote::{Reader, etcd::EtcdLook, op::Effect},
 };
 
@@ -35,10 +35,10 @@ impl Site {
         time.saturating_sub(self.observed.host(host).map_or(0, |seen| seen.facts.clock_offset_ms / 1000))
     }
 
-    /// Whether a path is in one of banister's own backup directories.
+    /// Whether a path is one of banister's own copies: in one of its backup directories, or the vault of a rotation.
     pub(super) fn is_scratch(&self, path: &Path) -> bool {
         let dir = path.strip_prefix(&self.cluster.backup_dir).ok().and_then(|below| below.iter().next());
-        dir.is_some_and(|name| BackupName::parse(&name.to_string_lossy()).is_some())
+        path == Path::new(Vault::PATH) || dir.is_some_and(|name| BackupName::parse(&name.to_string_lossy()).is_some())
     }
 
     /// Whether an impact needs a review beyond rule 1.

@@ -47,6 +47,7 @@ mod roles;
 mod strays;
 mod superseded;
 pub mod transition;
+pub mod users;
 pub mod workloads;
 
 pub use check::{Checked, check, check_with};

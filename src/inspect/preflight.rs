@@ -21,7 +21,7 @@ use super::{
     parity::{self, Parity},
     pending_requests, prerequisites, side_by_side,
 };
-use super::{function, integrity, needs, superseded, workloads};
+use super::{function, integrity, needs, superseded, users, workloads};
 use crate::{
     cluster::{Cluster, HostName, Role},
     remote::{
@@ -108,6 +108,7 @@ pub async fn preflight(
     let old_ca = OptionFuture::from(api.map(|api| Box::pin(workloads::old_ca_warning(api, &record))));
     let (tested, old_ca, needs) = tokio::join!(tests, old_ca, Box::pin(needs::read_all(&observed, cluster, remote)));
     needs::add_to(&mut observed, needs);
+    users::set_apart(cluster, &mut observed);
     observed.findings = findings(cluster, &observed, now);
     function::add_findings(&mut observed.findings, tested.unwrap_or_default());
     let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);

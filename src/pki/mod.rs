@@ -9,6 +9,7 @@ mod info;
 mod issue;
 mod key;
 mod read;
+pub mod recipient;
 mod san;
 #[cfg(test)]
 pub(crate) mod testing;

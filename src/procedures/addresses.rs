@@ -58,7 +58,10 @@ impl Decision for Relocation {
 
 impl Procedure for FollowAddresses {
     fn profile(&self) -> Profile {
-        Profile { listing: Listing::Never, ..Profile::new("move", trs!("Follow the new addresses")) }
+        Profile {
+            listing: Listing::Never,
+            ..Profile::new(crate::cluster::backup_name::MOVE, trs!("Follow the new addresses"))
+        }
     }
 
     fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {

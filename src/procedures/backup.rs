@@ -32,15 +32,20 @@ pub struct BackUp {
     /// Whether the last number applies if there is no new one. If not, as in the menu, no backup is deleted.
     pub uses_remembered_keep: bool,
     pub accept_new_history: bool,
+    /// If it is empty, the recipients of the cluster file apply.
     pub encrypt_to: Vec<PublicKey>,
 }
 
 impl BackUp {
+    fn recipients<'a>(&'a self, cx: &'a Ctx) -> &'a [PublicKey] {
+        if self.encrypt_to.is_empty() { &cx.cluster.encrypt_to } else { &self.encrypt_to }
+    }
+
     /// `CLUSTER-TIME.tar`. The name of the cluster's directory is safe for a file.
     fn path(&self, cx: &Ctx) -> PathBuf {
         let cluster = cx.local_dir.file_name().unwrap_or_default().display();
         let time = BackupName::parse(&cx.backup_name).map_or_else(jiff::Timestamp::now, |name| name.at);
-        let extension = if self.encrypt_to.is_empty() { "tar" } else { "tar.age" };
+        let extension = if self.recipients(cx).is_empty() { "tar" } else { "tar.age" };
         self.to
             .as_ref()
             .unwrap_or(&cx.local_dir)
@@ -88,7 +93,7 @@ impl Procedure for BackUp {
         let otherwise = if self.uses_remembered_keep { Keep::Remembered } else { Keep::All };
         let keep = self.keep.map_or(otherwise, Keep::Newest);
         let new = NewBackup { path: self.path(cx), keep, accept_new_history: self.accept_new_history };
-        let save = save::Save { new: new.clone(), encrypt_to: self.encrypt_to.clone() };
+        let save = save::Save { new: new.clone(), encrypt_to: self.recipients(cx).to_vec() };
         steps.phase(Phase::BACKUP).on_cluster(clean::Clean).on_cluster(save).on_cluster(prune::Prune::after(new));
     }
 

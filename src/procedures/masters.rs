@@ -21,6 +21,7 @@ use crate::{
         Ctx, backup,
         clients::{kubeconfigs::Kubeconfigs, lists::MasterList, offline::Offline},
         etcd::pod::UpdatePod,
+        host::wipe::{self, Wipe},
         kubeadm::endpoint::{SetEndpoint, proxy::RestartProxy, same_address},
         verify,
     },
@@ -55,6 +56,8 @@ fn change_hosts(cx: &Ctx, steps: &mut Steps) {
         restart_etcd_pods(cx, steps);
         steps.heading(heading(Heading::Verify)).on_cluster(verify::Verify);
     });
+    let is_left = |old: &&Node| cx.observed.host(&old.name).is_some() && cluster.takes_address(old).is_none();
+    steps.on_each(cluster.removed_hosts().filter(is_left), |_| Wipe);
 }
 
 fn keep_hosts(cx: &Ctx, steps: &mut Steps) {
@@ -182,7 +185,7 @@ impl Procedure for Masters {
     }
 
     fn result_steps(&self) -> &'static [About] {
-        &[verify::ABOUT]
+        &[verify::ABOUT, wipe::ABOUT]
     }
 
     fn offer(&self, now: &Situation) -> Offer {
@@ -220,7 +223,10 @@ impl Procedure for Masters {
         let reminder = |node: &Node| {
             let host = &node.name;
             if changed(node) {
-                return Some(tr!("Wipe {host} before you reuse it: it still holds the cluster's keys.", host));
+                return Some(tr!(
+                    "Wipe {host} before you reuse it: the cluster's keys may still be readable on its disk.",
+                    host
+                ));
             }
             // A resumed replacement has removed the old master in an earlier run.
             let mut others = cluster.hosts().filter(|other| other.role != node.role);

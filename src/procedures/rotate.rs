@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     actions::ActionError,
-    cluster::{BackupName, Cluster, Node},
+    cluster::{BackupName, Cluster, Node, backup_name},
     engine::{About, undo::Begun},
     inspect::{
         Checked, ClockUse, Code, Finding, Observed, Remedy, Severity,
@@ -230,7 +230,7 @@ fn planned(transition: &Transition) -> Option<Round> {
 
 impl Procedure for Rotate {
     fn profile(&self) -> Profile {
-        Profile { remedy: Some(Remedy::RotateCas), ..Profile::new("rotate", trs!("Rotate the CAs")) }
+        Profile { remedy: Some(Remedy::RotateCas), ..Profile::new(backup_name::ROTATE, trs!("Rotate the CAs")) }
     }
 
     fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {

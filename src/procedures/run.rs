@@ -8,7 +8,7 @@ use std::{
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::{
-    Examination, Goal, RunLogs, Steps, backup_dir, catalog,
+    Examination, Goal, Nature, RunLogs, Steps, backup_dir, catalog,
     history::{Continued, History},
     local_dir,
 };
@@ -19,7 +19,10 @@ use crate::{
     guard::{Guard, Identity, Ledger, Mandate},
     inspect::{Checked, Finding, Observed, Severity},
     remote::{Reader, SharedRemote, clean, etcd::EtcdApi},
-    steps::Ctx,
+    steps::{
+        Ctx,
+        backup::outdated::{DeleteOutdated, Outdated},
+    },
 };
 
 /// What a command is to do.
@@ -75,6 +78,9 @@ pub struct Prepared {
     earlier: Vec<Begun>,
     objection: Option<Finding>,
     advisor: Option<Arc<dyn Advisor>>,
+    has_all_phases: bool,
+    /// Whether it is the undo of a change whose rollback copies are pruned.
+    lacks_copies: bool,
 }
 
 /// Creates the steps of a task from the results of the preflight check. Changes nothing.
@@ -121,7 +127,9 @@ pub async fn prepare(
         local_dir: workplace.backups.clone(),
         added: Vec::new(),
     });
-    let steps = list_steps(task, examination, &cx, &earlier)?;
+    let outdated = if prunes(task, examination) { history.outdated(&cx.backup_name) } else { Vec::new() };
+    let steps = list_steps(task, examination, &cx, &earlier, outdated)?;
+    let lacks_copies = procedure.is_undo() && history.is_pruned(&cx.backup_name);
     let must_be_off = examination.must_be_off.clone();
     let then = examination.then.clone().filter(|_| task.stop_after.is_none());
     let advisor = super::inventory::advisor(task, &cx, &steps);
@@ -141,7 +149,18 @@ pub async fn prepare(
         earlier,
         objection,
         advisor,
+        has_all_phases: task.stop_after.is_none(),
+        lacks_copies,
     })
+}
+
+/// Whether a run deletes outdated copies at its end. One that repairs the cluster does not, because they may still be needed.
+fn prunes(task: &Task, examination: &Examination) -> bool {
+    let is_recovery = matches!(task.goal, Goal::Repair(_) | Goal::Restore(_) | Goal::Rebuild(_) | Goal::Refresh(_));
+    task.goal.profile().nature == Nature::Change
+        && task.stop_after.is_none()
+        && !is_recovery
+        && !examination.precedes_restore
 }
 
 /// Lists the steps up to the last phase of the task.
@@ -150,11 +169,15 @@ fn list_steps(
     examination: &Examination,
     cx: &Arc<Ctx>,
     earlier: &[Begun],
+    outdated: Vec<Outdated>,
 ) -> Result<Vec<PhasedStep>, String> {
     let mut steps = Steps::new(cx, earlier.to_vec());
     match examination.decision.clone() {
         Some(decision) => decision.steps(cx, &mut steps),
         None => examination.delegate.as_ref().unwrap_or(&task.goal).steps(cx, &mut steps),
+    }
+    if !outdated.is_empty() && !steps.list.is_empty() {
+        steps.on_cluster(DeleteOutdated(outdated));
     }
     // An undo would silently skip such a step.
     if let Some(step) = steps.list.iter().find(|step| catalog::about(step.about().kind).is_none()) {
@@ -177,6 +200,13 @@ impl Prepared {
         blockers.extend(local_dir::blocker(&self.cx, &self.steps));
         if self.steps.is_empty() {
             blockers.extend(self.goal.refusal(&self.cx).or_else(|| self.objection.clone()));
+        } else if self.lacks_copies {
+            blockers.push(Finding::block(
+                None,
+                tr!("the change {name} can no longer be rolled back", name = self.cx.backup_name),
+                trs!("A later change prevents that, or its old certificates have expired, so its rollback copies are not kept."),
+                trs!("Make a new change instead, or restore a backup."),
+            ));
         } else if self.goal.is_undo() {
             blockers.extend(Goal::of_backup(&self.cx.backup_name).undo_blockers(&self.cx, &self.earlier).await);
         }
@@ -227,6 +257,7 @@ impl Prepared {
             operator: operator_name(),
             banister: env!("CARGO_PKG_VERSION").into(),
             stamp: self.cx.backup_name.clone(),
+            has_all_phases: Some(self.has_all_phases),
         };
         let mut run_log = self.workplace.run_logs.create(name)?;
         for record in [run, preflight_record(&self.cx.observed)] {

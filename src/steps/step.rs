@@ -41,6 +41,9 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
     /// Whether the operator may continue without it after it has failed.
     const SKIPPABLE: bool = false;
 
+    /// See [`Step::is_optional`].
+    const IS_OPTIONAL: bool = false;
+
     /// See [`Step::has_fixed_plan`].
     const HAS_FIXED_PLAN: bool = false;
 
@@ -205,6 +208,10 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
 
     fn skippable(&self) -> bool {
         S::SKIPPABLE
+    }
+
+    fn is_optional(&self) -> bool {
+        S::IS_OPTIONAL
     }
 
     fn ends_question(&self) -> bool {

@@ -101,6 +101,6 @@ pub fn master02_is_drained_and_retired(lab: &Lab, operator: &Operator) {
         .saying("master.retire@master02: done");
     assert_eq!(lab.members().0, ["master01", "master03", "master04"]);
     assert_eq!(lab.on(&old.name, LEFT), "");
-    lab.on(&old.name, "ls /root/backup/*/removed/etcd/member/snap/db");
+    assert_eq!(lab.on(&old.name, "find /root/backup -type f -path '*/banister-*' 2>/dev/null; true"), "");
     assert_done(lab, operator, &["master01", "master03", "master04"]);
 }

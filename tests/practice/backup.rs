@@ -41,7 +41,7 @@ fn strike(cluster: &TestCluster, of: &Fault) {
 
 /// Writes a private key, and returns its public key.
 #[expect(deprecated, reason = "age-keygen makes X25519 keys unless it gets -pq")]
-fn keygen(file: &Path) -> String {
+pub(super) fn keygen(file: &Path) -> String {
     let key = age::x25519::Identity::generate();
     fs::write(file, format!("# created: today\n{}\n", key.to_string().expose_secret())).unwrap();
     key.to_public().to_string()

@@ -27,6 +27,7 @@ mod installer_checks;
 mod installers;
 mod inventory;
 mod joining;
+mod keys;
 mod kubeadm;
 mod kubeadm_steps;
 mod kubeadm_versions;

@@ -38,7 +38,7 @@ async fn each_certificate_is_signed_once_for_all_its_files() {
 async fn a_copy_that_a_run_has_missed_gets_the_certificate_of_the_others() {
     for (within, date) in [(None, RENEWAL_DATE), (Some(30), "2026-12-25T10:00:00Z")] {
         let desk = TestCluster::new("kubeadm");
-        let [old, _] = client(&kubeadm_ca(&desk), "dev", "ann", 350, 365);
+        let [old, _] = client(&kubeadm_ca(&desk), "dev", "system:agent", 350, 365);
         for host in MASTERS {
             put(&desk, host, COPIED, &old);
         }
@@ -47,7 +47,12 @@ async fn a_copy_that_a_run_has_missed_gets_the_certificate_of_the_others() {
         assert_ne!(new, old);
         put(&desk, "master02", COPIED, &old);
         // The same subject with another key is no copy.
-        put(&desk, "master03", "/etc/kubernetes/pki/other.pem", &client(&kubeadm_ca(&desk), "dev", "ann", 350, 365)[0]);
+        put(
+            &desk,
+            "master03",
+            "/etc/kubernetes/pki/other.pem",
+            &client(&kubeadm_ca(&desk), "dev", "system:agent", 350, 365)[0],
+        );
 
         let ran = desk.renew_through(within, date, Phase::WORKERS).await;
         assert_done(&ran);

@@ -29,11 +29,12 @@ fn days_left(cert: &CertInfo) -> i64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_user_in_the_kubeconfig_of_the_login_user_is_checked_and_renewed() {
+async fn each_copy_of_the_admin_in_the_kubeconfig_of_the_login_user_is_checked_and_renewed() {
     let desk = TestCluster::new("kubeadm");
     let ca = kubeadm_ca(&desk);
+    let admin = admin_name(&desk);
     let user = |name: &str, age: i64| {
-        let data = STANDARD.encode(&client(&ca, "dev", name, age, 365)[0]);
+        let data = STANDARD.encode(&client(&ca, "dev", &admin, age, 365)[0]);
         let lines: Vec<_> = data.as_bytes().chunks(76).map(String::from_utf8_lossy).collect();
         format!("- name: {name}\n  user:\n    client-certificate-data: |\n      {}\n", lines.join("\n      "))
     };
@@ -61,11 +62,50 @@ async fn each_user_in_the_kubeconfig_of_the_login_user_is_checked_and_renewed() 
     assert_eq!(text(&desk, "master01", path), before);
 }
 
+fn admin_name(desk: &TestCluster) -> String {
+    let blocks = banister::formats::pem::blocks(&text(desk, "master01", "/etc/kubernetes/admin.conf"));
+    blocks.iter().filter_map(|block| block.cert()).find(|cert| !cert.is_ca).unwrap().subject_values("CN")[0].to_owned()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_expired_certificates_of_other_users_are_reported_and_stay_expired() {
+    let desk = TestCluster::new("kubeadm");
+    let ca = kubeadm_ca(&desk);
+    let expired = |user: &str| client(&ca, "system:masters", user, 400, 365)[0].clone();
+    let config =
+        |user: &str| format!("users:\n- user: {{ client-certificate-data: {} }}\n", STANDARD.encode(expired(user)));
+    let files = [
+        ("/etc/kubernetes/bob.conf", config("bob")),
+        ("/etc/kubernetes/admin-eve.conf", config(&admin_name(&desk))),
+        ("/root/.kube/config", config("carol")),
+        ("/etc/kubernetes/pki/dave.crt", expired("dave")),
+        ("/etc/kubernetes/pki/gone.crt", expired("system:node:gone")),
+    ];
+    for (path, content) in &files {
+        put(&desk, "master01", path, content);
+    }
+    let copy = "/etc/kubernetes/copy.conf";
+    let of_admin = text(&desk, "master02", "/etc/kubernetes/admin.conf");
+    put(&desk, "master01", copy, &of_admin);
+    assert_eq!(loud(&desk).await, []);
+    let findings = desk.look().await.observed.findings.clone();
+
+    let ran = desk.renew(None).await;
+    assert_done(&ran);
+    let notes = super::renew_limits::plan_of(&ran, "certs.renew").notes.join("\n");
+    for (path, content) in &files {
+        assert_eq!(text(&desk, "master01", path), *content, "{path}");
+        assert!(notes.contains(path), "{path}: {notes}");
+        assert!(findings.iter().any(|one| one.code == Code::CertOfUser && one.what.contains(path)), "{path}");
+    }
+    assert_ne!(text(&desk, "master01", copy), of_admin);
+}
+
 const BOOTSTRAP: &str = "/etc/kubernetes/bootstrap-kubelet.conf";
 
 /// A common workaround for a kubelet that does not start is to copy `admin.conf` to its bootstrap kubeconfig.
 fn leave_expired_bootstrap_kubeconfig(desk: &TestCluster, host: &str, issuer: &Issuer<'_, KeyPair>) {
-    let [cert, key] = client(issuer, "system:masters", "kubernetes-admin", 400, 365).map(|pem| STANDARD.encode(pem));
+    let [cert, key] = client(issuer, "system:masters", &admin_name(desk), 400, 365).map(|pem| STANDARD.encode(pem));
     let context = "current-context: a\ncontexts:\n- { name: a, context: { user: a } }\n";
     let user = format!("users:\n- name: a\n  user:\n    client-certificate-data: {cert}\n    client-key-data: {key}\n");
     put(desk, host, BOOTSTRAP, &format!("{context}{user}"));

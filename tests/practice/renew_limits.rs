@@ -122,10 +122,10 @@ async fn an_approval_does_not_cover_another_certificate_in_the_same_file() {
     let lay = |user| put(&desk, "master01", "/etc/kubernetes/pki/user.crt", &client(&ca, "dev", user, 400, 365)[0]);
     let steps = desk.renewal(Some(30), RENEWAL_DATE).await.steps;
     let step = steps.iter().find(|step| step.about().kind == "certs.renew").unwrap();
-    lay("alice");
+    lay("system:alice");
     let shown = step.preview().await.unwrap().view;
     assert!(shown.covers(&step.preview().await.unwrap().view));
-    lay("bob");
+    lay("system:bob");
     assert!(!shown.covers(&step.preview().await.unwrap().view));
 }
 

@@ -36,7 +36,10 @@ async fn a_large_snapshot_is_fetched_in_pieces() {
         let local = desk.path("fetched/snapshot.db");
         let size = 256 << 20;
         std::fs::File::create(&path).unwrap().set_len(size).unwrap();
-        FetchFile { from: m1, path, local: local.clone() }.run(&acting(remote)).await.unwrap();
+        FetchFile { from: m1, path, local: local.clone(), revision: 1, encrypt_to: Vec::new() }
+            .run(&acting(remote))
+            .await
+            .unwrap();
         assert_eq!(std::fs::metadata(local).unwrap().len(), size);
     })
     .await;

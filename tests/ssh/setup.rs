@@ -100,6 +100,7 @@ impl TestCluster {
                 two_person_approval: false,
                 restart_etcd: false,
                 inventory: None,
+                encrypt_to: Vec::new(),
                 thresholds: banister::cluster::Thresholds::USUAL,
                 notices: Vec::new(),
             },

@@ -163,6 +163,7 @@ pub fn cluster() -> Cluster {
         two_person_approval: false,
         restart_etcd: false,
         inventory: None,
+        encrypt_to: Vec::new(),
         thresholds: banister::cluster::Thresholds::USUAL,
         notices: vec![Notice { line: Some(12), text: "node01 has no comment".into() }],
     }

@@ -281,6 +281,7 @@
 "not recovered: {left}": "尚未恢复：{left}"
 "{found}; restored all {keys} keys of the snapshot": "{found}；已恢复快照中的全部 {keys} 个键"
 "save the admin kubeconfig and its CAs on this machine (0600)": "将管理员 kubeconfig 及其 CA 保存到本机（0600）"
+"delete {n} directories on this machine": "删除本机上的 {n} 个目录"
 "# banister does the equivalent of:\n{command}": "# banister 执行的操作相当于：\n{command}"
 "delete {what}": "删除 {what}"
 "etcd: set the peer URL of {name} to {urls}": "etcd：将 {name} 的 peer URL 设为 {urls}"

@@ -146,6 +146,7 @@
 "{key} is {value}, {why}": "{key} 的值是 {value}，{why}"
 "{key} is missing": "缺少 {key}"
 "{label} has no value": "{label} 没有值"
+"`encrypt_to` is not a valid list of recipients": "`encrypt_to` 不是有效的接收者列表"
 "add a value or remove the line": "填写值，或删除这一行"
 "{label} must be a single value, not {other}": "{label} 必须是单个值，当前为：{other}"
 "write `key: value` on one line": "在一行内写 `key: value`"

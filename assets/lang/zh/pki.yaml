@@ -17,6 +17,8 @@
 "duplicate SANs removed: {names}": "去掉重复的 SAN：{names}"
 "its basic constraints lack CA:TRUE": "它的基本约束中没有 CA:TRUE"
 "its key usage lacks keyCertSign": "它的密钥用途中没有 keyCertSign"
+"use an age public key (age1...); `age-keygen -y FILE` prints it": "使用 age 公钥（age1...）；可用 `age-keygen -y FILE` 输出"
+"use only one kind of key, because age cannot mix post-quantum keys with others": "只能使用一种密钥，因为 age 不能混用后量子密钥和其他密钥"
 "expires early, on {ca_to}, because its CA expires then": "提前于 {ca_to} 过期，因为其 CA 在那时过期"
 "`lifetime_days` is too short": "`lifetime_days` 太短"
 "the lifetime of the certificate in use is too short": "正在使用的证书有效期太短"

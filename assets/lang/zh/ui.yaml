@@ -328,7 +328,6 @@
 "{all} in total, {running} running": "{all}，其中执行 {running}"
 "report": "报告"
 "score": "得分"
-"Wipe {host} before you reuse it: it still holds the cluster's keys.": "再次使用 {host} 前先清除其数据：其中存有集群的密钥。"
 "This run changed {file}: commit it.": "本次任务修改了 {file}：将它提交到版本库。"
 "Press Esc for the state of the cluster and all actions.": "按 Esc 查看集群状态和所有操作。"
 "Next": "下一步"

@@ -58,7 +58,7 @@ impl BackupArgs {
             keep: self.keep,
             uses_remembered_keep: true,
             accept_new_history: self.accept_new_history,
-            encrypt_to: PublicKey::parse_all(&self.encrypt_to)?,
+            encrypt_to: PublicKey::parse_all(&self.encrypt_to).map_err(|why| format!("--encrypt-to: {why}"))?,
         })
     }
 }

@@ -216,6 +216,7 @@ mod tests {
             operator: "ops@jump".into(),
             banister: "0.1.0".into(),
             stamp: "20260314".into(),
+            has_all_phases: None,
         }
     }
 

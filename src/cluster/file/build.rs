@@ -10,12 +10,15 @@ use super::{
     fields::Fields,
     hosts::{self, Host},
     layout,
-    tree::Value,
+    tree::{Kind, Value},
 };
-use crate::cluster::{Change, Cluster, Keys, Layouts, Node, Ports, Role, Thresholds};
+use crate::{
+    cluster::{Change, Cluster, Keys, Layouts, Node, Ports, Role, Thresholds},
+    pki::recipient::PublicKey,
+};
 
 pub(super) const TOP: &str = "cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, \
-    packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd, inventory";
+    packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd, inventory, encrypt_to";
 
 /// Reads the whole file. `None` if a required part is missing or invalid. A `Some` is valid only if no problem was
 /// reported.
@@ -50,6 +53,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     let lifetime = fields.mapping("certificates", "lifetime_days").spot("lifetime_days", check::lifetime_days);
     let endpoint = fields.checked("endpoint", check::endpoint);
     let inventory = fields.checked("inventory", |text| check::path_beside(text, path, reader.home));
+    let encrypt_to = recipients(&mut fields);
     let lang = fields.checked("lang", check::lang);
     let restart_etcd = fields.checked("restart_etcd", check::boolean);
     let two_person_approval = fields.checked("two_person_approval", check::boolean);
@@ -109,8 +113,24 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         two_person_approval: two_person_approval.unwrap_or_default(),
         restart_etcd: restart_etcd.unwrap_or_default(),
         inventory,
+        encrypt_to,
         thresholds: Thresholds::USUAL,
         notices,
+    })
+}
+
+/// Reads one key or a list of keys. A problem does not quote the value, because that can be a private key.
+fn recipients(fields: &mut Fields<'_>) -> Vec<PublicKey> {
+    let Some(spot) = fields.take("encrypt_to") else { return Vec::new() };
+    let text = |kind| if let Kind::Text(text) = kind { text } else { String::new() };
+    let texts: Vec<_> = match spot.value.kind {
+        Kind::Reported => return Vec::new(),
+        Kind::List(values) if !values.is_empty() => values.into_iter().map(|value| text(value.kind)).collect(),
+        other => vec![text(other)],
+    };
+    PublicKey::parse_all(&texts).unwrap_or_else(|why| {
+        fields.reader.report(spot.line, tr!("`encrypt_to` is not a valid list of recipients"), why.to_string());
+        Vec::new()
     })
 }
 

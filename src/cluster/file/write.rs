@@ -1,6 +1,9 @@
 //! Writes the cluster file of a discovered cluster: only what banister cannot discover again.
 
-use crate::cluster::{Cluster, Node, Role, SshSettings};
+use crate::{
+    cluster::{Cluster, Node, Role, SshSettings},
+    pki::recipient::PublicKey,
+};
 
 /// Text of the file. Paths are missing: how the components run on the hosts tells them.
 pub fn write(cluster: &Cluster) -> String {
@@ -9,6 +12,8 @@ pub fn write(cluster: &Cluster) -> String {
     let ssh = ssh(&cluster.ssh).map(|settings| format!("ssh: {settings}\n"));
     let endpoint = cluster.endpoint.as_ref().map(|endpoint| format!("endpoint: \"{endpoint}\"\n"));
     let inventory = cluster.inventory.as_ref().map(|path| format!("inventory: {:?}\n", path.display().to_string()));
+    let keys: Vec<_> = cluster.encrypt_to.iter().map(PublicKey::as_str).collect();
+    let encrypt_to = (!keys.is_empty()).then(|| format!("encrypt_to: [{}]\n", keys.join(", ")));
     let masters: String = cluster.masters.all().map(host).collect();
     let list = |key: &str, nodes: &[Node]| {
         let lines: String = nodes.iter().map(host).collect();
@@ -17,12 +22,13 @@ pub fn write(cluster: &Cluster) -> String {
     let etcd = list("etcd", &cluster.etcd_hosts.all().cloned().collect::<Vec<_>>());
     let workers = list("workers", &cluster.workers);
     format!(
-        "cluster: {}\n{}{}{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}",
+        "cluster: {}\n{}{}{}{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}",
         cluster.name,
         domain.unwrap_or_default(),
         ssh.unwrap_or_default(),
         endpoint.unwrap_or_default(),
         inventory.unwrap_or_default(),
+        encrypt_to.unwrap_or_default(),
     )
 }
 

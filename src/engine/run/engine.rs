@@ -93,6 +93,11 @@ impl Engine {
         self.run_log.write(cluster).map_err(|e| Outcome::Failed.because(e.to_string()))?;
         self.begin(steps, run.locked).await?;
         while let Some(step) = steps.get(run.at) {
+            if self.stop.load(Ordering::SeqCst) && step.is_optional() {
+                self.skip(&step.id());
+                run.at += 1;
+                continue;
+            }
             if self.stop.load(Ordering::SeqCst) {
                 return Err(Outcome::Stopped.because(tr!("stopped before {id}; run again to continue", id = step.id())));
             }
@@ -140,6 +145,11 @@ impl Engine {
         loop {
             self.state(&id, StepState::Probing);
             let (doing, error, begun) = match self.attempt(step, &mut attempt, run).await {
+                Ok(StepEnd::Stopped) if step.is_optional() => return Ok(self.skip(&id)),
+                Err(StepError::Failed { error, .. }) if step.is_optional() => {
+                    self.send(Event::Note(format!("{id}: {error}")));
+                    return Ok(self.skip(&id));
+                }
                 Ok(StepEnd::Stopped) => {
                     self.state(&id, StepState::Waiting);
                     return Err(Outcome::Stopped.because(tr!("stopped at {id}; run again to continue", id)));
@@ -171,9 +181,8 @@ impl Engine {
                     return Err(outcome.because(self.undo(&undo_step, changes).await));
                 }
                 Choice::Skip if step.skippable() => {
-                    self.state(&id, StepState::Skipped);
                     self.send(Event::Note(tr!("{id} was skipped; run again to do it later", id)));
-                    return Ok(StepEnd::AlreadyDone);
+                    return Ok(self.skip(&id));
                 }
                 Choice::Undo | Choice::Skip | Choice::Stop => {
                     let refused = matches!(error, ActionError::Blocked(_));
@@ -194,6 +203,11 @@ impl Engine {
             self.send(Event::Task(text));
         }
         Ok(())
+    }
+
+    fn skip(&self, id: &StepId) -> StepEnd {
+        self.state(id, StepState::Skipped);
+        StepEnd::AlreadyDone
     }
 
     /// Context for actions, and the receiver of their progress.

@@ -5,26 +5,26 @@ use std::{collections::BTreeSet, path::Path};
 use super::{Review, voters::overlap};
 use crate::{
     cluster::HostName,
-    formats::kubeconfig::{Kubeconfig, Pem, decode},
+    formats::{
+        kubeconfig::{Kubeconfig, Pem, decode},
+        pem::KEY_MARKS,
+    },
     guard::{GuardError, Impact, Rule, Thing, ledger::Verdict, state::State},
     remote::{SecretBytes, op::Effect},
 };
-
-/// Marks of a key in a PEM file and in a kubeconfig.
-const MARKS: [&str; 2] = ["PRIVATE KEY-----", "client-key-data"];
 
 fn contains(file: &SecretBytes, text: &str) -> bool {
     memchr::memmem::find(file.expose(), text.as_bytes()).is_some()
 }
 
 pub(super) fn has_private_key(file: &SecretBytes) -> bool {
-    MARKS.iter().any(|mark| contains(file, mark))
+    KEY_MARKS.iter().any(|mark| contains(file, mark))
 }
 
 /// The key in a kubeconfig that has only one.
 fn only_key(file: &SecretBytes) -> Option<SecretBytes> {
     let config = Kubeconfig::parse(file.expose()).ok()?;
-    let is_only = memchr::memmem::find_iter(file.expose(), MARKS[1]).count() == 1;
+    let is_only = memchr::memmem::find_iter(file.expose(), KEY_MARKS[1]).count() == 1;
     match config.current_user()?.key()? {
         Pem::Inside(data) if is_only => decode(data).map(SecretBytes::new),
         _ => None,
@@ -54,7 +54,8 @@ impl Review<'_> {
                     && !self.ledger.has_left(&thing, now.sum.as_deref())
                 {
                     // In a file that also has a certificate, banister changes only that, or an address.
-                    let is_key = |file: SecretBytes| contains(&file, MARKS[0]) && !contains(&file, "CERTIFICATE-----");
+                    let is_key =
+                        |file: SecretBytes| contains(&file, KEY_MARKS[0]) && !contains(&file, "CERTIFICATE-----");
                     if self.small_file(host, path).await?.is_some_and(is_key) {
                         self.need_copy(host, path, &now).await?;
                     }
@@ -85,7 +86,7 @@ impl Review<'_> {
                 continue;
             }
             if now.is_dir {
-                let words = MARKS.map(str::to_owned).into();
+                let words = KEY_MARKS.map(str::to_owned).into();
                 let keys =
                     self.remote.on(host).mentions(vec![path.clone()], Vec::new(), words).await?.into_iter().collect();
                 for (key, now) in self.site.read_files(host, keys).await? {

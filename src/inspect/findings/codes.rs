@@ -195,6 +195,7 @@ codes! {
     CertExpiresSoon = "cert.expires-soon",
     CertLoopback = "cert.loopback",
     CertFirst = "cert.first-to-expire",
+    CertOfUser = "cert.of-user",
     CertOtherCa = "cert.other-ca",
     CertNotCa = "cert.not-a-ca",
     CertWithoutSans = "cert.no-sans",

@@ -6,13 +6,14 @@ use super::{Code, View, names};
 use crate::{
     cluster::{Levels, Node, Role, Thresholds},
     inspect::{CertOnDisk, Remedy, SOON_DAYS, Severity, host::needs_manual_renewal, is_rotated},
-    pki::CertInfo,
+    pki::{CertInfo, day},
 };
 
 /// Runs after the checks of etcd's certificates, which also collect those that are due.
 pub(super) fn check(view: &View<'_>) {
     check_others(view);
     report_due(view);
+    report_users(view);
     check_loopback(view);
 }
 
@@ -71,6 +72,29 @@ fn check_others(view: &View<'_>) {
             trs!("Once it expires, new TLS connections that use it will fail."),
             trs!("No action needed now. Run `banister renew` before it expires."),
         );
+    }
+}
+
+fn report_users(view: &View<'_>) {
+    for (node, seen) in view.seen.iter().copied() {
+        for file in &seen.user_certificates {
+            let Ok(cert) = &file.cert else { continue };
+            if cert.days_left(view.now) < view.cluster.thresholds.cert_days.warning.into() {
+                view.on(node).info(
+                    Code::CertOfUser,
+                    tr!(
+                        "the certificate of the user {user} in {path} is valid until {day}",
+                        user = cert.subject,
+                        path = file.path.display(),
+                        day = day(cert.not_after)
+                    ),
+                    trs!(
+                        "`banister renew` does not renew it, because that could restore access that was meant to end."
+                    ),
+                    trs!("If the user still needs access, issue a new certificate. Otherwise, delete this one."),
+                );
+            }
+        }
     }
 }
 

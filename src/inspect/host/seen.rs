@@ -104,6 +104,8 @@ pub struct HostSeen {
     pub certificates: Vec<CertOnDisk>,
     /// Certificates beside them that no running component names, such as that of the administrator's kubeconfig.
     pub other_certificates: Vec<CertOnDisk>,
+    /// The certificates of other users, which banister never renews. The preflight check moves them here.
+    pub user_certificates: Vec<CertOnDisk>,
     /// How kubelet reaches the API. Not read on new masters.
     pub api: Option<ApiOfNode>,
     /// How the users of the other kubeconfigs reach it.

@@ -62,7 +62,7 @@ fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {
         "api": seen.and_then(|seen| seen.api.as_ref()).map(|api| json!({ "url": api.url, "addresses": api.addresses })),
         "components": seen.iter().flat_map(|seen| seen.components.running()).map(component).collect::<Vec<_>>(),
         "ca_keys": seen.iter().flat_map(|seen| &seen.ca_keys).collect::<Vec<_>>(),
-        "certificates": seen.iter().flat_map(|seen| seen.certificates.iter().chain(&seen.other_certificates)).filter_map(certificate).collect::<Vec<_>>(),
+        "certificates": seen.iter().flat_map(|seen| seen.certificates.iter().chain(&seen.other_certificates).chain(&seen.user_certificates)).filter_map(certificate).collect::<Vec<_>>(),
     })
 }
 

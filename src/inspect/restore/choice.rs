@@ -113,6 +113,7 @@ impl Search<'_> {
             let eligible = entries.iter().filter(|entry| entry.is_eligible);
             let mut left: Vec<_> = eligible.filter_map(|entry| entry.candidate.clone()).collect();
             left.sort_by_key(|one| Reverse(one.point.revision));
+            check_locked(entries, left.first())?;
             let (best, lower) = left.split_first().ok_or_else(texts::no_source)?;
             let rival = best.rival(lower);
             let best_file = left.iter().find(|one| one.kind != Kind::Current);
@@ -235,6 +236,17 @@ impl Search<'_> {
             }
             _ => Ok(origin),
         }
+    }
+}
+
+/// Blocks if an encrypted snapshot that could not be opened is newer than the `best` of the other sources.
+fn check_locked(entries: &[Entry<'_>], best: Option<&Candidate>) -> Result<(), Finding> {
+    let newest = entries.iter().max_by_key(|entry| entry.source.locked_revision()).map(|entry| &entry.source);
+    match newest.map(|source| (source, &source.contents)) {
+        Some((source, Err(why))) if source.locked_revision() > best.map(|best| best.point.revision) => {
+            Err(texts::unusable(&source.place.to_string(), why))
+        }
+        _ => Ok(()),
     }
 }
 

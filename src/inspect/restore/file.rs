@@ -9,34 +9,26 @@ use std::{
 use ring::digest::{Context, SHA256};
 
 use crate::{
-    backups::{self, Backup},
+    backups::{self, Source},
     cluster::HostName,
     pki::hex,
     remote::{Reader, script::databases::SUM},
 };
 
-pub trait Readable: Read + Seek + Send {}
-
-impl<T: Read + Seek + Send> Readable for T {}
-
 /// A snapshot on this machine, or a backup that has one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LocalSnapshot {
     pub path: PathBuf,
-    /// File with the key of an encrypted backup.
+    /// File with the key of an encrypted file.
     pub identity: Option<PathBuf>,
 }
 
 impl LocalSnapshot {
-    pub fn open(&self) -> Result<Box<dyn Readable>, String> {
+    pub fn open(&self) -> Result<Box<dyn Source>, String> {
         if !std::fs::metadata(&self.path).map_err(|e| e.to_string())?.is_file() {
             return Err(tr!("it is not a file"));
         }
-        if backups::is_backup(&self.path) {
-            let backup = Backup::open(&self.path, self.identity.as_deref()).map_err(|e| e.to_string())?;
-            return Ok(Box::new(backup.snapshot().map_err(|e| e.to_string())?));
-        }
-        Ok(Box::new(std::fs::File::open(&self.path).map_err(|e| e.to_string())?))
+        backups::open_snapshot(&self.path, self.identity.as_deref()).map_err(|e| e.to_string())
     }
 
     /// Compares the checksum at its end. Returns the sha256 of the whole snapshot.
@@ -62,7 +54,7 @@ fn sum_if_intact(mut file: impl Read, size: u64) -> io::Result<Option<String>> {
 }
 
 pub(super) enum File {
-    Here(Box<dyn Readable>),
+    Here(Box<dyn Source>),
     OnHost { remote: Reader, host: HostName, path: PathBuf },
 }
 
@@ -81,7 +73,7 @@ impl File {
     }
 }
 
-fn read_here(file: &mut Box<dyn Readable>, parts: Vec<Range<u64>>) -> io::Result<Vec<u8>> {
+fn read_here(file: &mut Box<dyn Source>, parts: Vec<Range<u64>>) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     for part in parts {
         file.seek(SeekFrom::Start(part.start))?;

@@ -34,7 +34,7 @@ pub(super) use contents::{kube_system_in, kube_system_of_json};
 pub(super) use damage::{find_damage, find_short_log, read_origin};
 pub use examine::{Overwrite, Request, examine};
 pub use external::Served;
-pub use file::{LocalSnapshot, Readable};
+pub use file::LocalSnapshot;
 pub use keys::KeyEdit;
 pub(crate) use limits::check_version;
 pub(super) use limits::of_preflight;

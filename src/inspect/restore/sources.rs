@@ -18,7 +18,7 @@ use super::{
     texts,
 };
 use crate::{
-    backups::{KubeSystem, Listed},
+    backups::{self, KubeSystem, Listed},
     cluster::{Cluster, HostName},
     inspect::{Checked, DataDamage, Finding, history::kube_system_key},
     remote::{
@@ -99,6 +99,13 @@ impl Source {
     /// Whether it is a file on this machine that could not be opened, for example without its key.
     pub(super) fn is_unopened(&self) -> bool {
         matches!(self.place, Place::Here(_)) && self.size == 0
+    }
+
+    /// The revision that an encrypted snapshot has at least, if it could not be opened. Without its note, that can be any.
+    pub(super) fn locked_revision(&self) -> Option<i64> {
+        let Place::Here(file) = &self.place else { return None };
+        let is_locked = self.is_unopened() && backups::is_encrypted(&file.path) && backups::is_snapshot(&file.path);
+        is_locked.then(|| backups::Note::of(&file.path).map_or(i64::MAX, |note| note.revision))
     }
 
     pub(super) fn members(&self) -> &[OldMember] {
@@ -281,8 +288,7 @@ impl Search<'_> {
     async fn find_here(&self) -> Vec<Source> {
         let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
         let below = entries(self.local_dir).flat_map(|path| entries(&path).chain([path]));
-        let mut paths: Vec<_> =
-            below.filter(|path| path.extension().is_some_and(|extension| extension == "db")).collect();
+        let mut paths: Vec<_> = below.filter(|path| backups::is_snapshot(path)).collect();
         let changed = |path: &Path| std::fs::metadata(path).map_or(0, |file| file.mtime());
         paths.sort_by_key(|path| Reverse(changed(path)));
         let source = |path: PathBuf| {

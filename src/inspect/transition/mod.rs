@@ -5,8 +5,10 @@ mod cas;
 mod record;
 mod rotation;
 mod survey;
+mod vault;
 
 pub use cas::{ClusterCa, Purpose};
 pub use record::{Due, NewKeys, Pending, Pods, ProcessId, Record, Runner, Wave, Work};
-pub use rotation::{Replaced, RotatedCa, Rotation, Round, Vault};
+pub use rotation::{Replaced, RotatedCa, Rotation, Round};
 pub use survey::{Document, HostSurvey, Survey};
+pub use vault::{Vault, Vaults};

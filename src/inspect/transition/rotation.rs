@@ -1,6 +1,6 @@
 //! The old and the new keys of a rotation, and which of them each round trusts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -70,6 +70,11 @@ pub struct RotatedCa {
 }
 
 impl RotatedCa {
+    /// The fingerprints of its old and its new key.
+    pub fn key_pair(&self) -> [String; 2] {
+        [&self.certs.old, &self.certs.new].map(|cert| cert.key_fingerprint.clone())
+    }
+
     pub fn bundle(&self, round: Round) -> Bundle {
         let mut trusted = Vec::from(self.certs.in_order(round).map(CertInfo::clone));
         let retired = trusted.split_off(if round.trusts_both() { 2 } else { 1 });
@@ -94,23 +99,14 @@ impl Rotation {
         of_cas.chain(self.token_keys.as_ref().map(|_| Purpose::ServiceAccount)).collect()
     }
 
+    /// The fingerprints of the old and the new key, for each CA and for tokens.
+    pub fn key_pairs(&self) -> impl Iterator<Item = [String; 2]> {
+        let of_tokens = self.token_keys.iter().map(|keys| [keys.old.fingerprint(), keys.new.fingerprint()]);
+        self.cas.iter().map(RotatedCa::key_pair).chain(of_tokens)
+    }
+
     /// The value of `--round` that continues its last round.
     pub fn last_flag(&self) -> &'static str {
         if self.is_backward { "back" } else { self.round.name() }
     }
-}
-
-/// The secret part of the record. It has no `Debug`, and is emptied when the rotation ends.
-#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Vault {
-    /// The old and the new keys of the CAs and for tokens, as PEM.
-    pub signing_keys: BTreeSet<String>,
-    /// The certificates and keys that the unfinished round has issued, by the fingerprints of those that they replace. With
-    /// them, a file that the masters share stays the same on all of them if the round is interrupted.
-    pub certs: BTreeMap<String, CertInfo>,
-    pub keys: BTreeMap<String, String>,
-}
-
-impl Vault {
-    pub const PATH: &str = "/var/lib/banister/rotation-keys.json";
 }

@@ -167,8 +167,13 @@ impl Search<'_> {
         let needs = seen.needs.iter();
         let mut paths: BTreeSet<_> = needs.clone().flat_map(|needs| needs.files.keys()).cloned().collect();
         paths.extend(seen.certificates.iter().map(|file| file.path.clone()));
-        let guessed =
-            seen.other_certificates.iter().map(|file| &file.path).chain(seen.kubeconfigs.keys()).chain(&seen.ca_keys);
+        let guessed = seen
+            .other_certificates
+            .iter()
+            .chain(&seen.user_certificates)
+            .map(|file| &file.path)
+            .chain(seen.kubeconfigs.keys())
+            .chain(&seen.ca_keys);
         paths.extend(guessed.filter(|path| !path.file_name().is_some_and(|name| is_copy(name.as_ref()))).cloned());
         for component in seen.components.running().chain(needs.flat_map(|needs| &needs.components)) {
             paths.extend(

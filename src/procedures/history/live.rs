@@ -6,6 +6,7 @@ use futures::future::join_all;
 
 use super::{
     choice::Choice,
+    outdated,
     runs::{Runs, latest_in, read_runs},
 };
 use crate::{
@@ -14,6 +15,7 @@ use crate::{
     guard::Identity,
     procedures::RunLogs,
     remote::Reader,
+    steps::backup::outdated::Outdated,
 };
 
 /// The runs under the name of a cluster, sorted by the live cluster: two clusters can have the same name.
@@ -88,6 +90,18 @@ impl History {
             name.at += Duration::from_secs(1);
         }
         name
+    }
+
+    /// The changes whose copies can be deleted after a run with this backup directory.
+    pub(in crate::procedures) fn outdated(&self, current: &str) -> Vec<Outdated> {
+        outdated::find(self.own.iter().filter(|runs| runs.backup_name != current), outdated::KEPT - 1)
+    }
+
+    /// Whether a later run can have deleted the rollback copies in this backup directory.
+    pub(in crate::procedures) fn is_pruned(&self, name: &str) -> bool {
+        outdated::find(self.own.iter(), outdated::KEPT)
+            .iter()
+            .any(|one| !one.can_roll_back && one.name.to_string() == name)
     }
 
     pub(in crate::procedures) fn with_backup(&self, name: &str) -> Option<&Runs> {

@@ -2,6 +2,7 @@
 
 mod choice;
 mod live;
+mod outdated;
 mod report;
 mod runs;
 mod summary;

@@ -7,7 +7,7 @@ use std::{
 
 use jiff::Timestamp;
 
-use super::{choice::Effects, undoable::Undoable};
+use super::{choice::Effects, outdated::Retention, undoable::Undoable};
 use crate::{
     cluster::{BackupName, Cluster},
     engine::{
@@ -37,6 +37,7 @@ pub struct Runs {
     reached: BTreeSet<String>,
     pub(super) has_approval: bool,
     pub(super) is_complete: bool,
+    pub(super) retention: Retention,
     pub(super) last_time: Option<Timestamp>,
     pub(super) last_activity: Option<Activity>,
     pub(super) finished_steps: usize,
@@ -142,6 +143,7 @@ impl Runs {
 
     fn add(&mut self, line: &Line) {
         self.last_time = line.at.parse().ok();
+        self.retention.add(&line.record);
         match &line.record {
             Record::Intent { step, confirmed_by, .. } => {
                 self.has_approval = true;
@@ -207,6 +209,7 @@ fn salvage(run_logs: &dyn RunLogs, name: &Path) -> Vec<Line> {
             operator: "?".into(),
             banister: String::new(),
             stamp: name.file_name().unwrap_or_default().display().to_string(),
+            has_all_phases: None,
         };
         let at = lines.first().map(|line| line.at.clone()).unwrap_or_default();
         lines.insert(0, Line { v: VERSION, at, record });

@@ -33,6 +33,7 @@ fn write(dir: &Path, day: u8, stamp: &str, records: Vec<Record>) {
         operator: "ops@jump".into(),
         banister: "0".into(),
         stamp: stamp.into(),
+        has_all_phases: None,
     };
     for record in std::iter::once(run).chain(records) {
         run_log.write(record).unwrap();

@@ -1,6 +1,6 @@
 //! Backs up an etcd on hosts of its own, where banister may have no login.
 
-use super::snapshot::FRESH;
+use super::snapshot::{FRESH, describe_protection};
 use crate::{
     actions::stream_snapshot::StreamSnapshot,
     steps::{defrag::follower, prelude::*},
@@ -11,7 +11,7 @@ pub const ABOUT: About = About::new("backup.external", Risk::Reversible, EtcdNee
 pub struct External;
 
 fn file(cx: &Ctx) -> PathBuf {
-    cx.local_dir.join(&cx.backup_name).join("etcd-external.db")
+    cx.local_file("etcd-external.db")
 }
 
 impl StepOn<Cluster> for External {
@@ -36,10 +36,8 @@ impl StepOn<Cluster> for External {
         let Some(of) = cx.observed.database(follower(&cx.membership().await?)?) else {
             return fail(tr!("etcd does not respond"));
         };
-        plan.call_etcd(&cx.etcdctl(), StreamSnapshot { of, file: file(cx) });
-        plan.warn(trs!(
-            "The local snapshot is a security risk: it contains every Secret, so protect it like a private key."
-        ));
+        plan.call_etcd(&cx.etcdctl(), StreamSnapshot { of, file: file(cx), encrypt_to: cx.cluster.encrypt_to.clone() });
+        describe_protection(cx, plan);
         Ok(())
     }
 }

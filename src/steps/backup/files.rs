@@ -8,8 +8,11 @@ pub const ABOUT: About = About::new("backup.files", Risk::Reversible, EtcdNeed::
 /// Copies the etcd and Kubernetes configuration of each existing master into a backup directory on the same host.
 pub struct Files;
 
+/// The name of the copy in a backup directory. No undo reads it.
+pub(super) const DIR: &str = "files";
+
 fn files_dir(cx: &Ctx) -> PathBuf {
-    cx.backup_dir().join("files")
+    cx.backup_dir().join(DIR)
 }
 
 impl StepOn<Cluster> for Files {

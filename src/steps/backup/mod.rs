@@ -4,6 +4,7 @@ pub mod clean;
 pub mod external;
 pub mod files;
 mod needed;
+pub mod outdated;
 pub mod prune;
 pub mod save;
 pub mod series;

@@ -3,6 +3,7 @@
 use super::needed::{NOT_NEEDED, all_joined};
 use crate::{
     actions::{copy::FetchFile, snapshot::VerifySnapshot},
+    backups::Note,
     cluster::EtcdPair,
     inspect::{Component, Runs, read_running},
     pki::San,
@@ -22,9 +23,19 @@ pub const FRESH: Duration = Duration::from_hours(1);
 /// Takes an etcd snapshot on one member, verifies it and fetches it.
 pub struct Snapshot;
 
-/// Path of a snapshot below the backup directory on the host, and below that on this machine.
-fn snapshot_in(dir: &Path, cx: &Ctx, host: &HostName) -> PathBuf {
-    dir.join(&cx.backup_name).join(format!("etcd-{host}.db"))
+/// The name of a snapshot in the backup directory on its host, and in that on this machine.
+pub(super) fn file_name(host: &HostName) -> String {
+    format!("etcd-{host}.db")
+}
+
+pub(super) fn describe_protection(cx: &Ctx, plan: &mut Plan) {
+    if cx.cluster.encrypt_to.is_empty() {
+        plan.warn(trs!(
+            "The local snapshot is a security risk: it contains every Secret, so protect it like a private key."
+        ));
+    } else {
+        plan.note(tr!("encrypted to {keys}", keys = join(&cx.cluster.encrypt_to)));
+    }
 }
 
 /// A fresh snapshot that is the same on its host and on this machine.
@@ -37,15 +48,16 @@ pub struct Fetched {
 
 async fn find_snapshot(cx: &Ctx) -> Option<Fetched> {
     for master in cx.answering_members() {
-        let file = snapshot_in(&cx.local_dir, cx, &master.name);
+        let file = cx.local_file(&file_name(&master.name));
         let Ok(found) = tokio::fs::metadata(&file).await else { continue };
         // If the clock was set back, the file is from the future. The same limit applies.
         let fresh = found.modified().is_ok_and(|at| at.elapsed().unwrap_or_else(|e| e.duration()) < FRESH);
         if !fresh {
             continue;
         }
-        let Ok(sha256) = sha256_of(&file).await else { continue };
-        let path = snapshot_in(&cx.cluster.backup_dir, cx, &master.name);
+        let Ok(of_file) = sha256_of(&file).await else { continue };
+        let sha256 = Note::of(&file).and_then(|note| note.content_sha256(&of_file)).unwrap_or(of_file);
+        let path = cx.backup_dir().join(file_name(&master.name));
         let there = cx.on(&master.name).stat_large(&path, Some(found.len())).await;
         if there.is_ok_and(|s| s.sha256.as_ref() == Some(&sha256)) {
             return Some(Fetched { host: master.name.clone(), file, sha256 });
@@ -154,7 +166,7 @@ impl StepOn<Cluster> for Snapshot {
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         let (node, at_least) = choose_member(cx, &seen.members)?;
         let host = &node.name;
-        let path = snapshot_in(&cx.cluster.backup_dir, cx, host);
+        let path = cx.backup_dir().join(file_name(host));
         let bin = tools(cx, host).await?;
         let access = etcdctl_access(cx, node, bin.clone());
         plan.run(host, Do::SnapshotSave { access, path: path.clone() });
@@ -165,12 +177,15 @@ impl StepOn<Cluster> for Snapshot {
             scratch: path.with_extension("db.trial"),
             at_least,
         });
-        let local = snapshot_in(&cx.local_dir, cx, host);
-        plan.add(FetchFile { from: host.clone(), path: path.clone(), local });
+        plan.add(FetchFile {
+            from: host.clone(),
+            path: path.clone(),
+            local: cx.local_file(&file_name(host)),
+            revision: at_least,
+            encrypt_to: cx.cluster.encrypt_to.clone(),
+        });
         plan.undo_run(host, Do::RemoveFiles { paths: vec![path] });
-        plan.warn(trs!(
-            "The local snapshot is a security risk: it contains every Secret, so protect it like a private key."
-        ));
+        describe_protection(cx, plan);
         Ok(())
     }
 }

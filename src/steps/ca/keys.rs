@@ -1,13 +1,16 @@
 //! Generates the keys of a rotation. Servers and clients get new ones too: their certificates are public, so a leaked key would
 //! otherwise keep working.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use futures::{StreamExt, TryStreamExt, stream};
 
 use crate::{
-    formats::substitution::key_text,
-    inspect::transition::Vault,
+    formats::{pem::Block, substitution::key_text},
+    inspect::transition::{HostSurvey, Purpose, RotatedCa, Rotation, Vault, Vaults},
     pki::{CertInfo, PrivateKey},
     steps::{
         certs::hosts::now,
@@ -34,22 +37,37 @@ pub(super) fn parse(pem: &str) -> Option<Arc<PrivateKey>> {
     PrivateKey::from_pem(pem.as_bytes()).ok().map(Arc::new)
 }
 
-/// Reads the secret part of the record from a master that has the newest one.
+/// Reads the keys of the rotation from all hosts.
 pub(super) async fn read_vault(draft: &mut Draft<'_>) -> Result<Vault> {
+    let vault = Vaults::read(&draft.cx.remote, draft.cx.vault_hosts()).await?.merged();
+    let keys = vault.signing_keys.iter().filter_map(|pem| parse(pem));
+    draft.keys.extend(keys.map(|key| (key.public_key_fingerprint(), key)));
+    Ok(vault)
+}
+
+/// Whether a host gets the key of a CA if no host has its predecessor.
+pub(super) fn is_keeper(cx: &Ctx, ca: &RotatedCa, node: &Node) -> bool {
+    let is_of_etcd = ca.purposes.iter().all(|purpose| *purpose == Purpose::Etcd);
+    let hosts = if is_of_etcd { cx.cluster.etcd() } else { &cx.cluster.masters };
+    hosts.keep.iter().any(|one| one.name == node.name)
+}
+
+/// Gives each host the part of the vault that belongs to the keys in its files.
+pub(super) fn distribute(draft: &Draft<'_>, rotation: &Rotation, vault: &Vault) -> Vaults {
     let cx = draft.cx;
-    let serial = |master: &&Node| Some(cx.observed.host(&master.name)?.transitions.as_ref()?.as_ref().ok()?.serial);
-    let mut masters: Vec<_> = cx.answering().collect();
-    masters.sort_by_key(|master| std::cmp::Reverse(serial(master)));
-    for master in masters {
-        let file = cx.on(&master.name).secret(Vault::PATH.as_ref()).await?;
-        if let Some(vault) = file.and_then(|file| serde_json::from_slice::<Vault>(file.expose()).ok()) {
-            draft.keys.extend(
-                vault.signing_keys.iter().filter_map(|pem| parse(pem)).map(|key| (key.public_key_fingerprint(), key)),
-            );
-            return Ok(vault);
-        }
-    }
-    Ok(Vault::default())
+    let keys_of = |node: &Node| -> BTreeSet<String> {
+        let blocks = draft.survey.0.iter().filter(|host| host.node.name == node.name).flat_map(HostSurvey::blocks);
+        blocks.filter_map(Block::key).map(|key| key.public_key_fingerprint()).collect()
+    };
+    let in_files: BTreeSet<_> = cx.vault_hosts().flat_map(keys_of).collect();
+    let is_lost = |ca: &&RotatedCa| ca.key_pair().iter().all(|key| !in_files.contains(key));
+    let part = |node: &Node| {
+        let mut own = keys_of(node);
+        let kept = rotation.cas.iter().filter(is_lost).filter(|ca| is_keeper(cx, ca, node));
+        own.extend(kept.flat_map(RotatedCa::key_pair));
+        (node.name.clone(), vault.part(rotation, &own))
+    };
+    Vaults(cx.vault_hosts().map(part).collect())
 }
 
 /// Blocks if a component uses a certificate from one of these CAs that cannot get a successor.

@@ -160,13 +160,12 @@ pub(super) fn token_key(draft: &Draft<'_>) -> Result<std::sync::Arc<crate::pki::
 async fn converge(draft: &mut Draft<'_>, rotation: &Rotation, mut vault: Vault) -> Result<()> {
     let round = rotation.round;
     draft.start_over();
-    let of_cas = rotation.cas.iter().map(|ca| ca.certs.in_order(round).map(|cert| cert.key_fingerprint.clone()));
-    for [signing, other] in of_cas {
-        match draft.keys.get(&signing) {
-            Some(key) => drop(draft.transition.substitution.keys.insert(other, key.clone())),
-            None if round >= Round::Switch || (rotation.is_backward && round == Round::Trust) => {
-                return Err(key_is_gone());
-            }
+    for [signing, other] in rotation.cas.iter().map(|ca| ca.certs.in_order(round)) {
+        // The only host with a key can have died. A round that issues nothing does not need it.
+        let has_issued = || draft.leaves().iter().any(|leaf| leaf.is_used && leaf.cert.is_from(other));
+        match draft.keys.get(&signing.key_fingerprint).cloned() {
+            Some(key) => drop(draft.transition.substitution.keys.insert(other.key_fingerprint.clone(), key)),
+            None if has_issued() => return Err(key_is_gone()),
             None => {}
         }
     }
@@ -177,7 +176,7 @@ async fn converge(draft: &mut Draft<'_>, rotation: &Rotation, mut vault: Vault) 
     draft.transition.substitution.bundles = rotation.cas.iter().map(|ca| ca.bundle(round)).collect();
     keys::replace_leaves(draft, &mut vault).await?;
     signers::fix_files(draft, rotation)?;
-    draft.transition.vault = Some(vault);
+    draft.transition.vaults = Some(keys::distribute(draft, rotation, &vault));
     draft.settle_files()
 }
 
@@ -186,11 +185,10 @@ fn key_is_gone() -> ActionError {
         None,
         trs!("a signing key for this round is missing on all masters"),
         trs!(
-            "The masters keep the old keys only until the round `drop`. A key that was lost before the rotation was never stored."
+            "The old keys are deleted at the end of the round `drop`, and each key is stored only on the hosts that had its predecessor."
         ),
-        tr!(
-            "Restore {path} from the rollback copies of an earlier round, or continue the rotation in the other direction.",
-            path = Vault::PATH
+        trs!(
+            "Copy the key from a backup into the directory of the CA certificate on a master, under a new name such as `previous-ca.key`, or continue the rotation in the other direction."
         ),
     )])
 }

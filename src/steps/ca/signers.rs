@@ -126,7 +126,7 @@ fn add_lost_keys(draft: &mut Draft<'_>, rotation: &Rotation) {
     for ca in rotation.cas.iter().filter(|ca| ca.bridge.is_none() && rotation.round >= Round::Switch) {
         let Some(key) = draft.keys.get(&ca.certs.new.key_fingerprint) else { continue };
         let bundle = ca.bundle(rotation.round);
-        for host in &draft.survey.0 {
+        for host in draft.survey.0.iter().filter(|host| super::keys::is_keeper(draft.cx, ca, &host.node)) {
             let mut files = live.iter().filter(|one| bundle.has(&one.cert)).flat_map(|one| &one.files);
             let Some(cert) = files.find(|(name, _)| *name == host.node.name).and_then(|(_, path)| host.document(path))
             else {

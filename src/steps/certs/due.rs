@@ -107,6 +107,10 @@ impl Obstacle {
                     "check how it got there; then give the node a certificate for `system:node:NAME`, or renew this one by hand"
                 ),
             ),
+            Self::Refused(Refusal::OfUser) => (
+                trs!("a certificate belongs to a user other than the administrator").into(),
+                trs!("request a new one from the person or tool that issued it"),
+            ),
             Self::Refused(Refusal::ShortLived) => (
                 trs!("a short-lived certificate does not belong to the control plane").into(),
                 trs!("request a new one from the person or tool that issued it"),
@@ -149,6 +153,7 @@ impl Obstacle {
             Self::Refused(Refusal::NotOfNode) => {
                 tr!("not renewed, because they are on a worker but do not belong to its node: {files}", files)
             }
+            Self::Refused(Refusal::OfUser) => tr!("not renewed, because they belong to other users: {files}", files),
             Self::Refused(Refusal::ShortLived) => {
                 tr!("not renewed, because they are short-lived certificates: {files}", files)
             }

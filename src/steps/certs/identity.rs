@@ -4,27 +4,15 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    cluster::{EtcdPair, Role},
-    inspect::{HostSeen, SOON_DAYS},
+    cluster::Role,
+    inspect::{
+        HostSeen, SOON_DAYS,
+        users::{OwnCertificates, is_of_control_plane},
+    },
     pki::{CertInfo, San},
     remote::script::processes::Program,
     steps::prelude::*,
 };
-
-/// Names without extension of the files that a control plane has for itself. After a reboot, no process may name them.
-const CONTROL_PLANE: [&str; 11] = [
-    "admin",
-    "apiserver",
-    "apiserver-etcd-client",
-    "apiserver-kubelet-client",
-    "controller-manager",
-    "front-proxy-client",
-    "healthcheck-client",
-    "kubelet",
-    "kubelet-client-current",
-    "scheduler",
-    "super-admin",
-];
 
 /// Groups that give a node no more than its own rights.
 const NODE_GROUPS: [&str; 2] = ["system:nodes", "system:node-proxier"];
@@ -40,6 +28,8 @@ pub enum Refusal {
     NotOfNode,
     /// It was meant to expire soon, and does not belong to the control plane.
     ShortLived,
+    /// It belongs to a user other than the administrator.
+    OfUser,
 }
 
 /// A certificate on a master or an etcd host.
@@ -50,23 +40,22 @@ struct Trusted<'a> {
 }
 
 /// The certificates that the cluster itself has on its masters and etcd hosts.
-pub struct Identities<'a>(Vec<Trusted<'a>>);
+pub struct Identities<'a> {
+    trusted: Vec<Trusted<'a>>,
+    own: OwnCertificates<'a>,
+}
 
 impl<'a> Identities<'a> {
-    pub fn of(cx: &Ctx, hosts: &'a [(&Node, HostSeen)]) -> Self {
+    pub fn of(cx: &'a Ctx, hosts: &'a [(&'a Node, HostSeen)]) -> Self {
         let mut found = Vec::new();
         for (node, seen) in hosts.iter().filter(|(node, _)| node.role != Role::Worker) {
-            let of_etcd = EtcdPair::ALL.map(|pair| cx.layout(&node.name).etcd.cert(pair));
             for (path, cert) in seen.readable_certificates() {
-                let is_of_control_plane = seen.uses(path)
-                    || of_etcd.contains(path)
-                    || *path == cx.layout(node).kube.admin_conf
-                    || path.file_stem().is_some_and(|stem| CONTROL_PLANE.iter().any(|known| stem == *known));
-                let is_of_control_plane = is_of_control_plane && !seen.is_spare(path, cert);
+                let is_of_control_plane = is_of_control_plane(&cx.cluster, node, seen, path, cert);
                 found.push(Trusted { path, cert, is_of_control_plane });
             }
         }
-        Self(found)
+        let own = OwnCertificates::of(&cx.cluster, &cx.observed, hosts.iter().map(|(node, seen)| (*node, seen)));
+        Self { trusted: found, own }
     }
 
     /// Why a certificate on a host must not be renewed.
@@ -74,13 +63,16 @@ impl<'a> Identities<'a> {
         if is_of_node(cert, node, &node_names(cx, node, seen)) {
             return None;
         }
-        let mut copies = self.0.iter().filter(|trusted| trusted.cert.has_identity_of(cert));
+        let mut copies = self.trusted.iter().filter(|trusted| trusted.cert.has_identity_of(cert));
         // Installers put the same file on all hosts, and some let all kubelets share a certificate of the masters.
         let is_shared = copies.clone().any(|trusted| trusted.path == path || seen.uses(path));
         if node.role == Role::Worker && !is_shared {
             return Some(Refusal::NotOfNode);
         }
-        (is_short_lived(cert) && !copies.any(|trusted| trusted.is_of_control_plane)).then_some(Refusal::ShortLived)
+        if is_short_lived(cert) && !copies.any(|trusted| trusted.is_of_control_plane) {
+            return Some(Refusal::ShortLived);
+        }
+        self.own.is_of_user(node, seen, path, cert).then_some(Refusal::OfUser)
     }
 }
 

@@ -1,11 +1,37 @@
 //! Paths of backups, and the undos that use them.
 
-use crate::{cluster::BackupName, engine::undo, steps::prelude::*};
+use crate::{backups, cluster::BackupName, engine::undo, steps::prelude::*};
+
+pub struct RollbackDir {
+    pub name: BackupName,
+    pub path: PathBuf,
+}
 
 impl Ctx {
     /// Directory on each host for the backups of this procedure.
     pub fn backup_dir(&self) -> PathBuf {
         self.cluster.backup_dir.join(&self.backup_name)
+    }
+
+    /// The path on this machine for a file with secrets that this procedure saves.
+    pub fn local_file(&self, name: &str) -> PathBuf {
+        backups::name_for(self.local_dir.join(&self.backup_name).join(name), &self.cluster.encrypt_to)
+    }
+
+    /// The directories with rollback copies on a host, whichever run has made them. Links, archives and copies that an operator
+    /// has put beside them are left out.
+    pub async fn rollback_dirs(&self, host: &HostName) -> Result<Vec<RollbackDir>> {
+        let parent = &self.cluster.backup_dir;
+        let mut names = self.on(host).names(parent).await?;
+        names.retain(|name| !name.contains(['.', '/']));
+        let with_path = |name: &String| Some(RollbackDir { name: BackupName::parse(name)?, path: parent.join(name) });
+        let all: Vec<_> = names.iter().filter_map(with_path).collect();
+        if all.is_empty() {
+            return Ok(all);
+        }
+        let states = self.on(host).stat_any_mode(all.iter().map(|dir| dir.path.clone()).collect()).await?;
+        let real = all.into_iter().zip(states).filter(|(_, state)| state.kind == FileKind::Dir && !state.link);
+        Ok(real.map(|(dir, _)| dir).collect())
     }
 
     /// The same run, with the backups in a directory below. For files that it changes more than once.

@@ -34,6 +34,12 @@ impl Ctx {
         self.cluster.hosts().filter(|node| node.role != Role::Removed && self.observed.host(&node.name).is_some())
     }
 
+    /// The hosts that can store keys of a rotation: the reachable masters and etcd hosts that stay.
+    pub fn vault_hosts(&self) -> impl Iterator<Item = &Node> {
+        let of_etcd = self.cluster.etcd_hosts.keep.iter().filter(|node| self.observed.host(&node.name).is_some());
+        self.answering().chain(of_etcd)
+    }
+
     /// The existing master that files are copied from.
     pub fn source(&self) -> &Node {
         let chosen = self.observed.source_among(&self.cluster, &self.cluster.masters.keep);

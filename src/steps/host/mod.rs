@@ -3,8 +3,10 @@
 pub mod accounts;
 mod firewall;
 pub mod inputs;
+mod keys;
 pub mod lookups;
 pub mod names;
 pub mod ports;
 pub mod prepare;
 pub mod retire;
+pub mod wipe;

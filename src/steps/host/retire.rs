@@ -1,5 +1,6 @@
 //! Removes a master whose host answers. Its member leaves while it still runs. Also cleans a removed master that has returned.
 
+use super::keys;
 use crate::{
     actions::{etcd::MoveLeaderAway, restart::Daemon},
     cluster::Layout,
@@ -26,7 +27,18 @@ pub struct OldMaster {
     has_files: bool,
 }
 
-fn clean_etcd_host(cx: &Ctx, node: &Node, plan: &mut Plan) {
+/// Moves the keys of its components to the rollback copies, except those that are `covered` by another action.
+async fn set_keys_aside(cx: &Ctx, node: &Node, covered: &[PathBuf], plan: &mut Plan) -> Result<()> {
+    let mut paths = keys::of_cluster(cx, &node.name, keys::component_dirs(cx, node)).await?;
+    paths.retain(|path| !covered.iter().any(|other| path.starts_with(other)));
+    for path in paths {
+        let backup = aside(cx).join("keys").join(path.strip_prefix("/").unwrap_or(&path));
+        plan.run(&node.name, Do::MoveToBackup { path, backup });
+    }
+    Ok(())
+}
+
+async fn clean_etcd_host(cx: &Ctx, node: &Node, plan: &mut Plan) -> Result<()> {
     let host = &node.name;
     let Layout { etcd, kube } = cx.layout(node);
     if etcd.is_pod() {
@@ -37,8 +49,10 @@ fn clean_etcd_host(cx: &Ctx, node: &Node, plan: &mut Plan) {
         plan.stop(&Daemon::unit(host, Program::Etcd, &etcd.unit));
     }
     plan.run(host, Do::RemoveFiles { paths: vec![etcd.ca_key()] });
+    set_keys_aside(cx, node, &[etcd.ca_key()], plan).await?;
     // Last, because the data shows that work is left.
     plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside(cx).join("etcd") });
+    Ok(())
 }
 
 impl StepOn<Node> for Retire {
@@ -92,7 +106,7 @@ impl StepOn<Node> for Retire {
         }
         remains.remove_member(cx, plan);
         if has_files && cx.cluster.is_etcd_host(node) {
-            clean_etcd_host(cx, node, plan);
+            clean_etcd_host(cx, node, plan).await?;
         } else if has_files {
             let has_etcd = cx.cluster.has_etcd(node);
             if has_etcd && !etcd.is_pod() {
@@ -110,20 +124,15 @@ impl StepOn<Node> for Retire {
                 plan.run(host, Do::SetAside { dir: etcd.data.clone(), to: aside.join("etcd") });
             }
             plan.run(host, Do::SetAside { dir: "/var/lib/kubelet/pki".into(), to: aside.join("kubelet") });
-            plan.run(host, Do::RemoveFiles { paths: key_paths(&cx.cluster, &cx.observed, node) });
+            let mut covered = key_paths(&cx.cluster, &cx.observed, node);
+            plan.run(host, Do::RemoveFiles { paths: covered.clone() });
+            covered.extend([kube.dir.clone(), kube.pki.clone()]);
+            set_keys_aside(cx, node, &covered, plan).await?;
             // Last, because these files show that work is left.
             plan.run(host, Do::SetAside { dir: kube.dir.clone(), to: aside.join("kubernetes") });
             if !kube.pki.starts_with(&kube.dir) {
                 plan.run(host, Do::SetAside { dir: kube.pki.clone(), to: aside.join("pki") });
             }
-        }
-        if has_files {
-            let dir = cx.cluster.backup_dir.display();
-            plan.warn(tr!(
-                "{dir} on {host} still contains etcd data and credentials: wipe the host before you hand it over",
-                dir,
-                host
-            ));
         }
         remains.delete_node(plan);
         if plan.view.quorum.is_some_and(|quorum| quorum.after.total == 2) {

@@ -13,6 +13,7 @@ mod readers;
 pub mod record;
 pub mod restart;
 mod until;
+mod vault;
 pub mod verify;
 mod workloads;
 

@@ -3,7 +3,7 @@
 use crate::{
     formats::substitution::Substitution,
     inspect::{
-        transition::{Document, Pods, Purpose, Record, Round, Vault, Work},
+        transition::{Document, Pods, Purpose, Record, Round, Vaults, Work},
         workloads::WorkloadName,
     },
     pki::{CertInfo, token::PublicKey},
@@ -17,7 +17,8 @@ pub struct Transition {
     pub work: Option<Work>,
     /// The record with which it begins.
     pub record: Record,
-    pub vault: Option<Vault>,
+    /// What each host stores during a round of a rotation.
+    pub vaults: Option<Vaults>,
     pub substitution: Substitution,
     pub files: Vec<FileChange>,
     /// The files that are deleted at the end.

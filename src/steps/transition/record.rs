@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::future::try_join_all;
 
-use super::{Transition, leftovers, workloads};
+use super::{Transition, leftovers, vault, workloads};
 use crate::{
     actions::{admin_config::FetchAdminConfig, run::RunOps},
     inspect::{
@@ -36,27 +36,19 @@ pub(super) async fn current(cx: &Ctx, transition: &Transition) -> Result<Record>
     Ok(all.max_by_key(|record| record.serial).unwrap_or_default())
 }
 
-fn json_file(path: &str, value: &impl serde::Serialize, backup: PathBuf) -> Result<FileWrite> {
+pub(super) fn to_json(value: &impl serde::Serialize) -> Result<Content> {
     let bytes = serde_json::to_vec_pretty(value).map_err(|why| ActionError::NotVerified(why.to_string()))?;
-    Ok(FileWrite {
-        path: path.into(),
-        content: Content::Secret(SecretBytes::new(bytes)),
-        mode: 0o600,
-        owner: Owner::root(),
-        backup,
-    })
+    Ok(Content::Secret(SecretBytes::new(bytes)))
 }
 
-pub(super) fn write(cx: &Ctx, record: &Record, vault: Option<&Vault>, plan: &mut Plan) -> Result<()> {
-    let mut files = Vec::new();
-    if let Some(vault) = vault {
-        files.push(json_file(
-            Vault::PATH,
-            vault,
-            cx.backup_path(&format!("{}.{}", BEGIN.kind, record.serial), Vault::PATH.as_ref()),
-        )?);
-    }
-    files.push(json_file(Record::PATH, record, cx.backup_path(BEGIN.kind, Record::PATH.as_ref()))?);
+pub(super) fn write(cx: &Ctx, record: &Record, plan: &mut Plan) -> Result<()> {
+    let files = vec![FileWrite {
+        path: Record::PATH.into(),
+        content: to_json(record)?,
+        mode: 0o600,
+        owner: Owner::root(),
+        backup: cx.backup_path(BEGIN.kind, Record::PATH.as_ref()),
+    }];
     let ops: Vec<Op> = vec![
         Do::MakeDir { path: Record::DIR.into(), mode: 0o700, owner: Owner::root() }.into(),
         Put::WriteFiles { files }.into(),
@@ -93,7 +85,10 @@ impl StepOn<Cluster> for Begin {
         for warning in transition.warnings.iter().chain(&transition.leftovers) {
             plan.warn(warning);
         }
-        write(cx, &transition.record, transition.vault.as_ref(), plan)?;
+        if let Some(parts) = &transition.vaults {
+            vault::store(cx, parts, plan).await?;
+        }
+        write(cx, &transition.record, plan)?;
         for master in cx.answering() {
             plan.undo_run(&master.name, cx.restore(&BEGIN, Record::PATH.as_ref()));
         }
@@ -101,9 +96,9 @@ impl StepOn<Cluster> for Begin {
         if transition.work == Some(Work::Rotation) && transition.has_dropped() {
             plan.view.word = Some(cx.cluster.name.clone());
         }
-        if transition.vault.is_some() {
+        if transition.vaults.is_some() {
             plan.note(tr!(
-                "until the rotation ends, {path} on each master holds the old and the new keys",
+                "until the rotation ends, {path} holds the old and the new keys, on the hosts that already have the old ones",
                 path = Vault::PATH
             ));
         }
@@ -112,7 +107,7 @@ impl StepOn<Cluster> for Begin {
 }
 
 fn admin_config(cx: &Ctx) -> PathBuf {
-    cx.local_dir.join(&cx.backup_name).join("admin.conf")
+    cx.local_file("admin.conf")
 }
 
 fn workload_list(cx: &Ctx) -> PathBuf {
@@ -141,7 +136,11 @@ impl StepOn<Cluster> for Finish {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, mut record: Record, plan: &mut Plan) -> Result<()> {
         let transition = &self.0;
-        plan.add(FetchAdminConfig { at: cx.api_at(cx.source()), to: admin_config(cx) });
+        plan.add(FetchAdminConfig {
+            at: cx.api_at(cx.source()),
+            to: admin_config(cx),
+            encrypt_to: cx.cluster.encrypt_to.clone(),
+        });
         if transition.pods.api_clients {
             let (at, pods) = (cx.api_at(cx.source()), transition.pods.clone());
             plan.add(workloads::SaveList { at, pods, to: workload_list(cx) });
@@ -160,12 +159,13 @@ impl StepOn<Cluster> for Finish {
             pods.only_system = record.pods.only_system;
         }
         record.pods = pods;
-        let needs_keys = record.open_rotation().is_some();
-        let vault = transition.vault.as_ref().map(|vault| Vault {
-            signing_keys: vault.signing_keys.iter().filter(|_| needs_keys).cloned().collect(),
-            ..Vault::default()
-        });
-        write(cx, &record, vault.as_ref(), plan)
+        // The record comes last, so that an interrupted run still has these deletions to do.
+        match &transition.vaults {
+            Some(parts) if record.open_rotation().is_some() => vault::pause(cx, parts, plan).await?,
+            Some(parts) => vault::delete(cx, parts, plan).await?,
+            None => {}
+        }
+        write(cx, &record, plan)
     }
 
     async fn verify(&self, cx: &Ctx, _: &Cluster, _: Record, found: String) -> Result<Vec<String>> {

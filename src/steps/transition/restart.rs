@@ -301,7 +301,7 @@ impl StepOn<Cluster> for Restart {
             wave.outdated =
                 Some(hosts.iter().map(|host| (host.node.name.to_string(), host.processes.clone())).collect());
             record.serial += 1;
-            record::write(cx, &record, None, plan)?;
+            record::write(cx, &record, plan)?;
         }
         self.transition.show_way_back(plan);
         let is_move = self.transition.work == Some(Work::Move);

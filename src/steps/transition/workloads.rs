@@ -130,6 +130,6 @@ impl Action for SaveList {
             trs!("Workloads whose service account has no role, and which probably do not use the API"),
             clients.others.iter().map(ToString::to_string).collect(),
         );
-        write_private(&self.to, &text).map_err(|why| ActionError::Local { path: self.to.clone(), why: why.to_string() })
+        write_private(&self.to, &text, &[])
     }
 }

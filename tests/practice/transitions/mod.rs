@@ -56,7 +56,7 @@ pub fn rotate() -> Rotate {
     rotate
 }
 
-fn round(round: RoundChoice) -> Rotate {
+pub fn round(round: RoundChoice) -> Rotate {
     Rotate { round: Some(round), ..rotate() }
 }
 

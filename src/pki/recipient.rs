@@ -1,4 +1,4 @@
-//! The public keys of age that a backup is encrypted to.
+//! The public keys of age to which banister encrypts the files that it saves.
 
 #![expect(deprecated, reason = "age-keygen makes X25519 keys unless it gets -pq")]
 
@@ -6,7 +6,8 @@ use std::{fmt, io};
 
 use age::{Encryptor, Recipient, pq, x25519};
 
-use super::stream::Keys;
+/// Private keys of age.
+pub type Keys = Vec<Box<dyn age::Identity + Send + Sync>>;
 
 /// Length of an X25519 key as text. A post-quantum one would fill a screen.
 const SHOWN: usize = 62;
@@ -15,17 +16,29 @@ const SHOWN: usize = 62;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublicKey(String);
 
+/// Why texts are no list of public keys. It does not quote them, because one can be a private key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum NoRecipient {
+    #[error("{}", tr!("use an age public key (age1...); `age-keygen -y FILE` prints it"))]
+    Invalid,
+    #[error("{}", tr!("use only one kind of key, because age cannot mix post-quantum keys with others"))]
+    Mixed,
+}
+
 impl PublicKey {
-    /// The error does not quote a text: it can be a private key.
-    pub fn parse_all(texts: &[String]) -> Result<Vec<Self>, String> {
+    pub fn parse_all(texts: &[String]) -> Result<Vec<Self>, NoRecipient> {
         let all: Vec<_> = texts.iter().map(|text| Self(text.trim().to_owned())).collect();
         if all.iter().any(|key| key.recipient().is_none()) {
-            return Err(tr!("--encrypt-to needs an age public key (age1...); `age-keygen -y FILE` prints it"));
+            return Err(NoRecipient::Invalid);
         }
         if all.iter().any(Self::is_classic) && !all.iter().all(Self::is_classic) {
-            return Err(tr!("age cannot mix post-quantum keys with others; pass only one kind to --encrypt-to"));
+            return Err(NoRecipient::Mixed);
         }
         Ok(all)
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0
     }
 
     fn is_classic(&self) -> bool {
@@ -46,9 +59,9 @@ impl fmt::Display for PublicKey {
     }
 }
 
-/// Encrypts to these keys, and to a new one that exists only in memory. With that, a backup is verified without the
+/// Encrypts to these keys, and to a new one that exists only in memory. With that, a file is verified without the
 /// operator's private key.
-pub(super) fn encryptor(to: &[PublicKey]) -> io::Result<(Encryptor, Keys)> {
+pub fn encryptor(to: &[PublicKey]) -> io::Result<(Encryptor, Keys)> {
     let mut all: Vec<_> = to.iter().filter_map(PublicKey::recipient).collect();
     let own: Keys = if to.iter().all(PublicKey::is_classic) {
         let own = x25519::Identity::generate();
