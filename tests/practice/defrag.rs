@@ -14,7 +14,7 @@ use banister::{
     engine::{Outcome, blockers_at_start, confirm::Choice},
     inspect::{Code, Finding, Severity, check},
     practice::{
-        Fault, Practice, Scenario,
+        Fault, Options, Practice, Scenario, build,
         etcd::{
             model::Cluster,
             space::{DEFAULT_QUOTA, NOSPACE},
@@ -115,7 +115,9 @@ async fn a_full_etcd_is_repaired_with_the_leader_last_and_only_once() {
 
 #[tokio::test(start_paused = true)]
 async fn resources_are_counted_and_large_ones_estimated() {
-    let desk = TestCluster::new("full-etcd");
+    // Without the applications that other tests get.
+    let options = Options { speed: SPEED, ..Options::default() };
+    let desk = TestCluster::at(build(&Scenario::find("full-etcd").unwrap(), options).unwrap());
     let put = |key: String, size| {
         etcd(&desk.practice, |etcd| {
             etcd.store.put(&PbPutRequest { key: key.into(), value: vec![0; size], ..PbPutRequest::default() })
