@@ -280,7 +280,7 @@ fn a_stopped_join_continues_after_kubeadm_has_replaced_the_key_of_the_administra
 fn a_renewal_during_a_stopped_join_can_be_undone_after_the_join() {
     let played = play(&generate::story(637));
     assert!(
-        played.wrong.is_none() && played.commands[&9].must_succeed && played.commands[&9].ended.ending == Ending::Done,
+        played.wrong.is_none() && played.commands[&9].has_changed && played.commands[&9].ended.ending == Ending::Done,
         "{played}"
     );
 }
