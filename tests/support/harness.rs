@@ -447,12 +447,14 @@ pub fn kubernetes(world: &World) -> BTreeMap<String, String> {
             let ready = agent.ends.is_none() && agent.ready.is_some_and(|at| at <= now);
             state.insert(format!("agent on {node}"), format!("{} ready {ready}", agent.endpoints));
         }
-        for (path, object) in &store.objects {
+        // The controllers of the applications follow the nodes, so only the harm to them counts.
+        for (path, object) in store.objects.iter().filter(|(path, _)| !path.contains("/namespaces/apps/")) {
             // Nothing but Secrets is sealed.
             let sealed = path.contains("/secrets/") && !object.sealed.is_empty();
             state.insert(format!("object {path}"), format!("{} sealed {sealed}", told(&object.value)));
         }
     }
+    state.extend(applications::harm(world).into_iter().map(|harm| (harm, String::new())));
     for process in &world.kube.processes {
         let up = process.port().is_none_or(|port| process.listens(port, now));
         let serves = process.api.as_ref().and_then(|a| CertInfo::from_pem(a.served()).ok());
