@@ -29,7 +29,7 @@ impl Site {
         {
             match effect {
                 Effect::Writes { path, sha256: sum @ Some(_), .. } => {
-                    all.push(Intended { thing: Thing::file(host, &path), sum })
+                    all.push(Intended { thing: Thing::file(host, &path), sum });
                 }
                 Effect::ReplacesTree(root) => {
                     let staged = staging(&root);

@@ -80,7 +80,7 @@ impl Checks<'_> {
             match fault {
                 Fault::SlowHost { ms, .. } => self.number("ms", Some(*ms), 0..=LONGEST_DELAY_MS),
                 Fault::ClockOff { seconds, .. } => {
-                    self.number("seconds", Some(*seconds), -DAYS * 86_400..=DAYS * 86_400)
+                    self.number("seconds", Some(*seconds), -DAYS * 86_400..=DAYS * 86_400);
                 }
                 Fault::SshDrops { after, .. } => self.number("after", Some(*after), 1..=u32::MAX.into()),
                 _ => {}

@@ -87,7 +87,7 @@ impl Rotate {
         match choice {
             WorkloadChoice::Restart => rotate.options.restart = names.map(str::parse).collect::<Result<_, _>>()?,
             WorkloadChoice::AcceptOldCa => {
-                rotate.options.accept_old_ca = names.map(str::parse).collect::<Result<_, _>>()?
+                rotate.options.accept_old_ca = names.map(str::parse).collect::<Result<_, _>>()?;
             }
         }
         Ok(rotate)

@@ -80,8 +80,8 @@ async fn a_budget_that_would_stop_the_drain_blocks_before_the_first_change() {
         pod["spec"]["nodeSelector"] = json!({ "kubernetes.io/hostname": LEAVING });
         pod
     };
-    let cases: [(Value, &[(&str, u64)], &str); 4] = [
-        (pod("web-3", "node02"), &[("guard", 3)], "allows no disruption"),
+    let cases = [
+        (pod("web-3", "node02"), &[("guard", 3)][..], "allows no disruption"),
         (unready, &[("guard", 2)], "Only 2 of its 3 pods are healthy"),
         (pod("web-3", "node02"), &[("guard", 1), ("other", 1)], "Budget other also selects this pod"),
         (pinned("web-3"), &[("guard", 2)], "replacement of store/web-3, which cannot run on any remaining node"),

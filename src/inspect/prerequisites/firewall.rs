@@ -60,7 +60,7 @@ impl<'a> Walls<'a> {
             let address = word.trim_end_matches("/32").trim_end_matches("/128").parse::<IpAddr>();
             match address {
                 Ok(own) if is_destination && (own == self.node.address || self.facts.addresses.contains(&own)) => {
-                    words.push("OWN")
+                    words.push("OWN");
                 }
                 Ok(peer) if !is_destination && peers.contains(&peer) => words.push("PEER"),
                 _ => words.push(word),

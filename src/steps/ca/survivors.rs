@@ -15,9 +15,9 @@ fn stored_token(secret: &Value) -> Option<(Object, Vec<u8>)> {
 
 /// One sentence for each kind.
 pub(super) async fn find(cx: &Ctx, rotation: &Rotation) -> Result<Vec<String>> {
-    let apiservers =
+    let mut apiservers =
         cx.answering().filter_map(|master| cx.observed.host(&master.name)?.components.get(Program::Apiserver));
-    let file = apiservers.filter_map(|apiserver| apiserver.flag("token-auth-file")).next();
+    let file = apiservers.find_map(|apiserver| apiserver.flag("token-auth-file"));
     let mut all = Vec::from_iter(file.map(|path| {
         tr!("the static tokens in {path} stay valid, so replace them after a leak", path = clean::line(path))
     }));

@@ -105,7 +105,7 @@ impl StepOn<Node> for Drain {
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
-        Ok(self.read(cx, node).await?.blockers(cx, &node.name, false))
+        Ok(Box::pin(self.read(cx, node)).await?.blockers(cx, &node.name, false))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, seen: &DrainState) -> Probe {

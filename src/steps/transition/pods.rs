@@ -141,7 +141,7 @@ impl StepOn<Cluster> for RestartPods {
         if let Some(marks) = marks {
             let title = tr!("record which containers have started before this change");
             plan.bookkeeping(|plan| {
-                plan.add(ApplyMap { at: at.clone(), title, map: Marks::object(), data: marks.data() })
+                plan.add(ApplyMap { at: at.clone(), title, map: Marks::object(), data: marks.data() });
             });
         }
         let selected: Vec<_> = due.iter().filter(|client| matches!(client.restart, Restart::Selected(_))).collect();

@@ -16,12 +16,12 @@ use crate::{
 };
 
 /// One sentence about the clients that pass a test, if there are any.
-fn about(clients: &Clients, test: impl Fn(&Client) -> bool, sentence: impl Fn(String) -> String) -> Option<String> {
+fn about(clients: &Clients, test: impl Fn(&Client) -> bool, sentence: impl Fn(&str) -> String) -> Option<String> {
     let found: Vec<_> = clients.all.iter().filter(|client| test(client)).collect();
-    (!found.is_empty()).then(|| sentence(some_of(&found)))
+    (!found.is_empty()).then(|| sentence(&some_of(&found)))
 }
 
-fn restart_before(expiry: i64, names: String) -> String {
+fn restart_before(expiry: i64, names: &str) -> String {
     tr!("these workloads keep the old CA, so restart them before {day}: {names}", day = day(expiry), names)
 }
 
@@ -31,7 +31,7 @@ pub(super) fn forecast(clients: &Clients, pods: &Pods, work: Work) -> Vec<String
     let is_manual = |client: &Client| client.restart == Restart::Manual;
     if work != Work::Rotation {
         let deadline = pods.keys.as_ref().and_then(|keys| keys.deadline).filter(|_| work == Work::Extension);
-        let sentence = |names| match deadline {
+        let sentence = |names: &str| match deadline {
             Some(expiry) => restart_before(expiry, names),
             None => tr!("banister cannot restart these workloads, so replace their pods yourself: {names}", names),
         };
@@ -69,7 +69,7 @@ pub(super) async fn remaining(api: &KubeLook, transition: &Transition) -> Result
     let round = rotation.map(|rotation| rotation.round);
     let deadline = pods.keys.as_ref().and_then(|keys| keys.deadline);
     if transition.work == Some(Work::Move) || pods.keys.is_none() {
-        let sentence = |names| tr!("restart these yourself if they use the API: {names}", names);
+        let sentence = |names: &str| tr!("restart these yourself if they use the API: {names}", names);
         return Ok(Vec::from_iter(about(&clients, |client| client.age > Age::Current, sentence)));
     }
     let without_keys = about(
