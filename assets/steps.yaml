@@ -4239,6 +4239,7 @@ master.wipe:
   permanent: true
   expected_seconds: 2
   en:
+    interrupts: the removed host's keys and data, permanently
     title: Delete the keys on {host}
     what: >-
       Deletes all of banister's rollback copies from the removed host, including its etcd data and the keys of a CA
@@ -4254,6 +4255,7 @@ master.wipe:
       until: not possible
       cost: none; the remaining masters have their own keys and data
   zh:
+    interrupts: 已移除主机上的密钥和数据（永久）
     title: 删除 {host} 上的密钥
     what: >-
       删除已移除主机上 banister 的所有回滚副本，包括其 etcd 数据和 CA 轮换的密钥。其他包含集群凭据的文件只列出，不删除。

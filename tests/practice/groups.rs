@@ -121,7 +121,8 @@ fn first_steps(mut steps: Vec<Foreseen>, pace: Pace) -> Vec<String> {
 
 fn assert_true_labels(step: &StepId, plan: &PlanView) {
     let denies_undo = ["never", "cannot", "not possible"].iter().any(|word| plan.undo.until.contains(word));
-    assert!(!denies_undo || (plan.undo.actions.is_empty() && plan.risk == Risk::Quorum), "{step}");
+    let is_typed = plan.risk == Risk::Quorum || (plan.risk == Risk::Disruptive && plan.word.is_some());
+    assert!(!denies_undo || (plan.undo.actions.is_empty() && is_typed), "{step}");
     if let Some(unavailable) = &plan.unavailable {
         let is_undo = unavailable.starts_with("services that this step changed");
         assert!(!unavailable.starts_with("nothing"), "{step}");
@@ -154,7 +155,7 @@ async fn asks_as_planned(desk: &TestCluster, prepared: &Prepared, pace: Pace) ->
     let phase = |id: &StepId| prepared.steps.iter().find(|step| step.id() == *id).unwrap().phase.title;
     for request in &questions {
         assert_true_labels(&request.step, &request.plan);
-        assert_eq!(request.type_this.is_some(), request.risk == Risk::Quorum);
+        assert_eq!(request.type_this.is_some(), request.risk == Risk::Quorum || request.plan.word.is_some());
         for later in &request.with {
             assert_true_labels(&later.step, &later.plan);
             let is_calm = later.plan.unavailable.is_none() || later.step.kind == request.step.kind;

@@ -91,7 +91,7 @@ fn each_master_is_changed_at_its_own_paths() {
             let config = desk.practice.read_text(&format!("{host}:{}", layout.etcd.config.display())).unwrap();
             assert!(config.contains("master04=") && !config.contains("master01="), "{host}: {config}");
         }
-        assert!(!exists(&desk, "master01", format!("{DATA}/member")) && is_kept(&desk, "master01", "etcd/member"));
+        assert!(!exists(&desk, "master01", format!("{DATA}/member")) && !is_kept(&desk, "master01", "etcd/member"));
         assert!(after.observed.blocking().is_empty(), "{:#?}", after.observed.blocking());
     });
 }

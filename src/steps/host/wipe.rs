@@ -11,7 +11,7 @@ use crate::{
     steps::{etcd::remove::is_ours, prelude::*},
 };
 
-pub const ABOUT: About = About::new("master.wipe", Risk::Reversible, EtcdNeed::NotNeeded);
+pub const ABOUT: About = About::new("master.wipe", Risk::Disruptive, EtcdNeed::NotNeeded);
 
 pub struct Wipe;
 
@@ -114,14 +114,18 @@ impl StepOn<Node> for Wipe {
         Ok(Leftovers::Found { dirs, has_vault })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, leftovers: &Leftovers) -> Probe {
+    fn probe(&self, _: &Ctx, node: &Node, leftovers: &Leftovers) -> Probe {
         match leftovers {
             Leftovers::Reused => Probe::Done(tr!("the host is in use again, so nothing on it is deleted")),
             Leftovers::Found { dirs, has_vault: false } if dirs.is_empty() => {
-                Probe::Done(tr!("no rollback copies are left on this host"))
+                Probe::Done(tr!("no rollback copies are left on {host}", host = node.name))
             }
             Leftovers::Found { .. } => Probe::Todo(tr!("its rollback copies contain keys and etcd data")),
         }
+    }
+
+    fn starts_question(&self, _: &Ctx) -> bool {
+        true
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, node: &Node) -> Result<Vec<Finding>> {
@@ -136,6 +140,7 @@ impl StepOn<Node> for Wipe {
 
     async fn preview(&self, _: &Ctx, node: &Node, leftovers: Leftovers, plan: &mut Plan) -> Result<()> {
         let Leftovers::Found { dirs, has_vault } = leftovers else { return Ok(()) };
+        plan.view.word = Some(node.name.to_string());
         if has_vault {
             plan.run(&node.name, Do::RemoveFiles { paths: vec![Vault::PATH.into()] });
         }
