@@ -69,7 +69,7 @@ pub enum Form {
     },
     /// Workloads, for a round of a rotation.
     Workloads {
-        round: super::RoundChoice,
+        rotate: Box<super::Rotate>,
         choice: super::WorkloadChoice,
     },
     Endpoint {
@@ -138,7 +138,7 @@ impl Form {
                 .map(|new| Next::edited(Edit { add: new.add, ..edit.clone() }))
                 .ok_or_else(|| tr!("Enter a short name and an IP address, such as: master04 10.0.0.14")),
             Self::Sans { is_removal } => super::Sans::typed(typed, *is_removal).map(Next::plan),
-            Self::Workloads { round, choice } => super::Rotate::typed(*round, *choice, typed).map(Next::plan),
+            Self::Workloads { rotate, choice } => rotate.choose(*choice, typed),
             Self::Endpoint { edit, is_replacement } => edit
                 .with_endpoint(typed)
                 .map(if *is_replacement { Next::new_masters } else { Next::edited })

@@ -80,17 +80,24 @@ impl Rotate {
         Self { round: Some(round), ..Self::default() }
     }
 
-    /// One round, with a choice for the workloads that the operator has typed.
-    pub(super) fn typed(round: RoundChoice, choice: WorkloadChoice, text: &str) -> Result<Self, String> {
-        let names = text.trim().split(',').map(str::trim);
-        let mut rotate = Self::one(round);
+    /// Adds a choice for the workloads that the operator has typed. The restarts are asked for first.
+    pub(super) fn choose(&self, choice: WorkloadChoice, text: &str) -> Result<Next, String> {
+        let names = text.split(',').map(str::trim).filter(|name| !name.is_empty());
+        let mut rotate = self.clone();
         match choice {
-            WorkloadChoice::Restart => rotate.options.restart = names.map(str::parse).collect::<Result<_, _>>()?,
+            WorkloadChoice::Restart => {
+                rotate.options.restart = names.map(str::parse).collect::<Result<_, _>>()?;
+                Ok(rotate.ask(WorkloadChoice::AcceptOldCa))
+            }
             WorkloadChoice::AcceptOldCa => {
                 rotate.options.accept_old_ca = names.map(str::parse).collect::<Result<_, _>>()?;
+                Ok(Next::plan(rotate))
             }
         }
-        Ok(rotate)
+    }
+
+    fn ask(self, choice: WorkloadChoice) -> Next {
+        Next::Ask { form: Form::Workloads { rotate: Box::new(self), choice }, proposal: String::new() }
     }
 
     /// The round with which the command ends. `None` for `back`, which always runs one.
@@ -210,17 +217,12 @@ impl Rotate {
             return vec![forward, back];
         }
         let round = if rotation.round == Round::Trust { RoundChoice::Switch } else { RoundChoice::Drop };
-        let ask = |title, note: &str, choice| Way {
-            title,
-            note: note.into(),
-            next: Next::Ask { form: Form::Workloads { round, choice }, proposal: String::new() },
+        let with_choices = Way {
+            title: trs!("Choose workloads, then continue"),
+            note: trs!("to restart, or to leave as they are").into(),
+            next: Self::one(round).ask(WorkloadChoice::Restart),
         };
-        vec![
-            forward,
-            back,
-            ask(trs!("Next round, with more restarts"), trs!("can delete local data"), WorkloadChoice::Restart),
-            ask(trs!("Next round, despite old pods"), trs!("they can lose the API"), WorkloadChoice::AcceptOldCa),
-        ]
+        vec![forward, back, with_choices]
     }
 }
 

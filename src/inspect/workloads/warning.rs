@@ -27,12 +27,17 @@ pub async fn old_ca_warning(api: &KubeLook, record: &Record) -> Option<Finding> 
         Err(why) => tr!("cannot tell which workloads have restarted since the CAs changed: {why}", why),
     };
     let why = match keys.deadline {
+        Some(expiry) if expiry <= jiff::Timestamp::now().as_second() => {
+            tr!("The old CA has expired, so a program that has read it only at startup cannot reach the API.")
+        }
         Some(expiry) => tr!(
             "A program that reads the CA only at startup cannot reach the API after {day}, when the old CA expires.",
             day = day(expiry)
         ),
         None => tr!("A program that reads the CA only at startup cannot reach the API after the round `drop`."),
     };
-    let fix = trs!("Restart each one when its owner agrees, with `kubectl rollout restart` or by replacing its pods.");
+    let fix = trs!(
+        "Restart each one with `kubectl rollout restart`, or replace its pods. That deletes the data in an emptyDir."
+    );
     Some(Finding { code: Code::WorkloadOldCa, severity: Severity::Warn, ..Finding::block(None, what, why, fix) })
 }

@@ -116,7 +116,8 @@ fn blocker(clients: &[&Client], round: Round, has_begun: bool) -> Finding {
         "A program that reads the CA only at startup loses its access in the round `{round}`.",
         round = round.name()
     );
-    let fix = [Some(restart.to_owned()), select, accept].into_iter().flatten().collect::<Vec<_>>().join(" ");
+    let in_wizard = has_begun.then(|| tr!("In the terminal UI, pick \"Choose workloads, then continue\"."));
+    let fix = [Some(restart.to_owned()), select, accept, in_wizard].into_iter().flatten().collect::<Vec<_>>().join(" ");
     Finding { code: Code::WorkloadOldCa, ..Finding::block(None, what, why, fix) }
 }
 

@@ -234,6 +234,7 @@ async fn finish(mut draft: Draft<'_>, rotation: Rotation, options: &Options, tur
     }
     transition.pods = Pods { stamp: transition.record.pods.stamp, ..pending.pods.clone() };
     transition.selected.clone_from(&options.restart);
+    transition.accepted.clone_from(&options.accept_old_ca);
     // One restart after `switch` gives a pod both the new CA and a new token.
     let is_deferred = round == Round::Trust && turn.runs_all && clients::has_bridge(&rotation);
     let is_done = round == Round::Drop && !turn.is_first;

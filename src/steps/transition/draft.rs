@@ -192,7 +192,7 @@ impl<'c> Draft<'c> {
             if clients.new_marks.as_ref().is_some_and(|marks| marks.count() > Marks::MOST) {
                 return fail(tr!("banister can track at most {most} containers that use the API", most = Marks::MOST));
             }
-            transition.warnings.extend(workloads::forecast(&clients, &pending.pods, work));
+            transition.warnings.extend(workloads::forecast(&clients, &pending.pods, work, &transition.accepted));
             if !is_resumed {
                 let unready = clients.controllers.iter().filter(|one| one.rollout.late() > 0);
                 pending.pods.unready = unready.map(|one| one.object.to_string()).collect();

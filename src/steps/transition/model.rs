@@ -4,7 +4,7 @@ use crate::{
     formats::substitution::Substitution,
     inspect::{
         transition::{Document, Pods, Purpose, Record, Round, Vaults, Work},
-        workloads::WorkloadName,
+        workloads::{Accepted, WorkloadName},
     },
     pki::{CertInfo, token::PublicKey},
     remote::{op::Balancer, tls::ClientIdentity},
@@ -38,6 +38,8 @@ pub struct Transition {
     pub leftovers: Vec<String>,
     /// The workloads that the operator has selected for a restart.
     pub selected: Vec<WorkloadName>,
+    /// The workloads that the operator allows to keep the old CA.
+    pub accepted: Vec<Accepted>,
     /// Whether it stays pending after the restart of the kubelets. The restore that follows restarts the control plane.
     pub precedes_restore: bool,
     /// Whether the Nodes of lost masters hold up the rolling update of each DaemonSet.

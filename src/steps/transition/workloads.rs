@@ -8,11 +8,11 @@ use crate::{
     guard::Impact,
     inspect::{
         transition::{Pods, Round, Work},
-        workloads::{Age, Client, Clients, Restart},
+        workloads::{Accepted, Age, Client, Clients, Restart},
     },
     pki::day,
     remote::kube::{ApiAt, KubeLook},
-    steps::prelude::*,
+    steps::{certs::hosts::now, prelude::*},
 };
 
 /// One sentence about the clients that pass a test, if there are any.
@@ -22,11 +22,14 @@ fn about(clients: &Clients, test: impl Fn(&Client) -> bool, sentence: impl Fn(&s
 }
 
 fn restart_before(expiry: i64, names: &str) -> String {
+    if expiry <= now() {
+        return tr!("these workloads may still use the expired CA, so restart them now: {names}", names);
+    }
     tr!("these workloads keep the old CA, so restart them before {day}: {names}", day = day(expiry), names)
 }
 
 /// The warnings of the plan.
-pub(super) fn forecast(clients: &Clients, pods: &Pods, work: Work) -> Vec<String> {
+pub(super) fn forecast(clients: &Clients, pods: &Pods, work: Work, accepted: &[Accepted]) -> Vec<String> {
     let is_held = |client: &Client| matches!(client.restart, Restart::Held(_));
     let is_manual = |client: &Client| client.restart == Restart::Manual;
     if work != Work::Rotation {
@@ -37,8 +40,14 @@ pub(super) fn forecast(clients: &Clients, pods: &Pods, work: Work) -> Vec<String
         };
         return Vec::from_iter(about(clients, |client| is_held(client) || is_manual(client), sentence));
     }
-    let is_old = |client: &Client| client.age == Age::BeforeKeys;
+    let is_accepted = |client: &Client| accepted.iter().any(|one| one.covers(&client.object));
+    let is_old = |client: &Client| client.age == Age::BeforeKeys && !is_accepted(client);
     let sentences = [
+        about(
+            clients,
+            |client| client.age == Age::BeforeKeys && is_accepted(client) && !client.is_due(),
+            |names| tr!("you have accepted that these workloads keep the old CA, and can lose the API: {names}", names),
+        ),
         about(
             clients,
             |client| matches!(client.restart, Restart::Selected(_)),

@@ -30,6 +30,8 @@ async fn a_repair_extends_expired_cas() {
     for layout in ["kubeadm", "kubeasz"] {
         let mut outage = cluster_of(&Scenario { cas_last: Some(390), ..scenario(layout) });
         outage.run_all(Repair::default()).await.ends(Outcome::Done);
+        let findings = Box::pin(outage.session().check()).await.observed.findings.clone();
+        assert!(findings.iter().any(|finding| finding.why.starts_with("The old CA has expired")), "{findings:#?}");
         assert_survives_a_reboot(&mut outage).await;
     }
 }

@@ -4,7 +4,10 @@ use banister::{
     engine::{Pace, event::Outcome, questions::Style},
     inspect::{Code, Finding},
     practice::kube::applications,
-    procedures::{Extend, Rotate, RoundChoice},
+    procedures::{
+        Extend, Rotate, RoundChoice, WorkloadChoice,
+        offer::{Form, Intent, Next},
+    },
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
@@ -144,8 +147,17 @@ async fn drop_waits_for_the_pods_that_a_stalled_or_reverted_rollout_has_left() {
     outage.objects(|store| {
         store.objects.retain(|path, _| !path.contains("/pods/stubborn-") && !path.contains("/pods/agent-"));
     });
-    outage.run_all(drop(&[], &accepted)).await.ends(Outcome::Done);
+    outage.run_all(drop(&[], &accepted)).await.ends(Outcome::Done).says("you have accepted that these workloads");
     assert_eq!(outage.desk.practice.with(|world| applications::harm(world)), ["archive has lost its pod"]);
+}
+
+#[test]
+fn the_wizard_combines_restarted_and_accepted_workloads() {
+    let first = Form::Workloads { rotate: Rotate::one(RoundChoice::Drop).into(), choice: WorkloadChoice::Restart };
+    assert!(first.submit("database").unwrap_err().contains("NAMESPACE/NAME"));
+    let Ok(Next::Ask { form, .. }) = first.submit("apps/database, apps/queue") else { panic!("no second prompt") };
+    let wanted = choosing(Some(RoundChoice::Drop), &["apps/database", "apps/queue"], &["apps/import"]);
+    assert_eq!(form.submit("apps/import"), Ok(Next::Plan(Intent::of(wanted))));
 }
 
 #[tokio::test(start_paused = true)]
