@@ -28,7 +28,7 @@ fn a_snapshot_that_does_not_fit_on_the_operators_disk_is_told_and_no_half_of_it_
     let said = String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr);
     assert_eq!(out.status.code(), Some(1), "{said}");
     assert!(said.contains("backup.snapshot") && said.contains("free up space or use another directory"), "{said}");
-    assert!(said.contains(".db.partial"), "which file is said: {said}");
+    assert!(said.contains("etcd-master01.db: File too large"), "which file is said: {said}");
     let fetched = files_below(&home.path().join("data"));
     assert!(fetched.is_empty(), "half a snapshot is left: {fetched:?}");
 }

@@ -36,7 +36,7 @@ fn lease(world: &mut World, etcd: u64, name: &str, host: &HostName, is_alive: bo
     Some(json!({
         "kind": "Lease", "apiVersion": "coordination.k8s.io/v1",
         "metadata": { "name": name, "resourceVersion": last.version.to_string() },
-        "spec": { "holderIdentity": last.holder, "renewTime": last.time.to_string() }
+        "spec": { "holderIdentity": last.holder, "leaseDurationSeconds": 15, "renewTime": last.time.to_string() }
     }))
 }
 

@@ -11,7 +11,7 @@ use banister::{
         Fault, Practice,
         hook::{Hook, Mutation, Reply},
     },
-    procedures::{BackUp, Rotate, RoundChoice},
+    procedures::{BackUp, RoundChoice},
 };
 use etcd_client::proto::PbDeleteRequest;
 
@@ -163,7 +163,7 @@ async fn a_directory_keeps_its_number_after_a_rotation_and_for_another_machine()
     let to_nas = |backup| BackUp { to: Some(nas.clone()), ..backup };
     save(&mut outage, to_nas(keep(14))).await;
     for round in [RoundChoice::Trust, RoundChoice::Switch, RoundChoice::Drop] {
-        outage.run_all(Rotate::one(round)).await.ends(Outcome::Done);
+        outage.run_all(crate::practice::transitions::round(round)).await.ends(Outcome::Done);
     }
     for machine in ["a", "b"] {
         outage.machine = machine;

@@ -168,7 +168,7 @@ fn protections_that_a_reboot_would_turn_on_are_reported_on_existing_masters() {
 #[test]
 fn a_new_master_without_the_protection_of_the_others_is_a_warning() {
     let mut base = Base::healthy();
-    for master in ["master01", "master02", "master03"] {
+    for master in ["master01", "master02", "master03", "master05"] {
         base.facts(master).selinux = "Enforcing".into();
     }
     base.assert_found(Warn, "lacks SELinux, which all existing masters have enabled", "firewall: keep");

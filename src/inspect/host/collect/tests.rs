@@ -44,7 +44,7 @@ impl Hosts {
                 let end = if self.cut_off { "" } else { "end=1\n" };
                 (0, format!("clock=1700000000.000000000\nuid=0\nhostname=h\n{entries}{end}").into_bytes())
             }
-            Look::ReadFile { path } | Look::ReadSecret { path } => file(path),
+            Look::ReadFile { path } | Look::ReadSecret { path } | Look::ReadParts { path, .. } => file(path),
             Look::UnitState { .. } => (0, b"LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n".into()),
             Look::EtcdVersion { .. } => (0, b"etcd Version: 3.4.23\nGit SHA: x\n".into()),
             Look::ListTree { dir } => {
