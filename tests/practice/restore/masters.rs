@@ -86,7 +86,9 @@ impl Story {
         let words = (1..=4).flat_map(|n| [format!("master0{n}"), format!("10.10.33.{}", 36 + n)]);
         let named = |text: String| words.clone().filter(|word| text.contains(word)).collect::<Vec<_>>();
         self.outage.objects(|store| {
-            let objects = store.objects.iter().map(|(path, object)| (path.clone(), named(object.value.to_string())));
+            // The pods of a DaemonSet follow the Nodes by themselves.
+            let objects = store.objects.iter().filter(|(path, _)| !path.contains("/pods/monitor-"));
+            let objects = objects.map(|(path, object)| (path.clone(), named(object.value.to_string())));
             let agents = store.agents.iter().map(|(node, agent)| (node.clone(), named(agent.endpoints.clone())));
             objects.chain(agents).filter(|(_, masters)| !masters.is_empty()).collect()
         })
