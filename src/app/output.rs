@@ -7,7 +7,7 @@ use std::{
     sync::OnceLock,
 };
 
-use rustix::io::Errno;
+use rustix::{fs::FileType, io::Errno};
 
 use crate::{engine::Outcome, remote::clean};
 
@@ -24,11 +24,21 @@ pub enum Stream {
 impl Stream {
     /// Remembers the error of a write to this stream.
     pub fn note(self, written: io::Result<()>) {
-        let Some(why) = written.err().filter(|error| error.kind() != ErrorKind::BrokenPipe) else { return };
+        let Some(why) = written.err().filter(|error| !self.has_lost_its_reader(error)) else { return };
         note_loss(match self {
             Self::Output => tr!("cannot write to standard output: {why}", why),
             Self::Messages => tr!("cannot write to standard error: {why}", why),
         });
+    }
+
+    /// Whether a pipe was closed, or a terminal has hung up.
+    fn has_lost_its_reader(self, error: &io::Error) -> bool {
+        let status = match self {
+            Self::Output => rustix::fs::fstat(io::stdout()),
+            Self::Messages => rustix::fs::fstat(io::stderr()),
+        };
+        let is_device = status.is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::CharacterDevice);
+        error.kind() == ErrorKind::BrokenPipe || (is_device && Errno::from_io_error(error) == Some(Errno::IO))
     }
 
     pub fn print(self, text: &[u8]) {
