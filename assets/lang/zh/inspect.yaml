@@ -663,6 +663,7 @@
 "Start the masters that are down. If they are permanently lost, run `banister repair`, which fixes what `banister restore` needs and then runs it. Do not restart etcd on the others.": "启动停机的 master。如果它们已无法恢复，运行 `banister repair`：它会先修复 `banister restore` 所需的条件，再执行恢复。不要重启其他 master 上的 etcd。"
 "No action needed now. Run `banister renew` before it expires.": "现在无需处理。在过期前运行 `banister renew` 即可。"
 "Run `banister renew` with the address of a master. This works even if etcd and the API are down.": "指定一台 master 的地址运行 `banister renew`。即使 etcd 和 API 均不可用也能执行。"
+"First fix what the check reports about etcd. Then run `banister renew`.": "先修复预检报告的 etcd 问题，然后运行 `banister renew`。"
 "is unreachable, and is marked for removal": "无法连接，且已标记为待移除"
 "An unreachable host may still be running. If it comes back, its kubelet will register the node again.": "无法连接的主机可能仍在运行。如果它重新上线，kubelet 会重新注册节点。"
 "Power it off before you remove it, and wipe it before you reconnect it to the network.": "移除之前先关机，并在重新联网之前清除其数据。"

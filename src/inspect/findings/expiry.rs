@@ -235,6 +235,10 @@ fn report_due(view: &View<'_>) {
     }
 }
 
+fn is_sound(etcd: &crate::remote::etcd::Membership) -> bool {
+    etcd.alarms.is_empty() && etcd.leader().is_some() && etcd.members.iter().all(|one| one.learner || one.healthy())
+}
+
 fn advice(view: &View<'_>, cert: &CertInfo, is_expired: bool) -> String {
     let masters = view.cluster.masters.keep.iter().chain(&view.cluster.masters.remove);
     let has_failed = |node: &&Node| view.hosts.iter().any(|host| host.name == node.name && host.seen.is_err());
@@ -250,6 +254,9 @@ fn advice(view: &View<'_>, cert: &CertInfo, is_expired: bool) -> String {
              {silent}. Replace a dead master only afterward, because replacement requires etcd and the API.",
             silent
         )
+    } else if !is_expired && !view.cluster.has_external_etcd() && !view.etcd.is_some_and(is_sound) {
+        // Unless a certificate has expired, a renewal begins with a snapshot.
+        trs!("First fix what the check reports about etcd. Then run `banister renew`.").into()
     } else {
         trs!("Run `banister renew` with the address of a master. This works even if etcd and the API are down.").into()
     }
