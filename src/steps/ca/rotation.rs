@@ -89,6 +89,7 @@ pub async fn begin(cx: &Ctx, options: &Options, turn: Turn) -> Result<Transition
     vault.signing_keys.extend(new_keys.iter().chain(&token_key).map(|key| key_text(key)));
     draft.keys.extend(new_keys.into_iter().map(|key| (key.public_key_fingerprint(), key)));
 
+    draft.stop_if_blocked()?;
     Box::pin(clients::check(cx, &rotation, None, options, turn)).await?;
 
     let record = &mut draft.transition.record;
