@@ -247,8 +247,11 @@ fn a_master_that_was_reset_is_not_called_a_worker() {
 /// An old master returns while a restore is stopped, and its apiserver writes to the restored etcd.
 #[test]
 fn the_undo_of_a_restore_keeps_what_clients_have_written() {
-    let played = play(&generate::story(1719));
-    assert!(played.wrong.is_none() && played.commands[&23].has_changed, "{played}");
+    let mut story = generate::story(1719);
+    // This edit would leave only a removed master in the cluster file, which no longer has a certificate for etcd.
+    story.events.remove(20);
+    let played = play(&story);
+    assert!(played.wrong.is_none() && played.commands[&22].has_changed, "{played}");
 }
 
 #[test]

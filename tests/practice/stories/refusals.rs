@@ -23,7 +23,10 @@ pub(super) fn run(verb: Verb) -> Event {
 
 /// The command at the index `refused` must be blocked for the `reason`, and the commands in `advice` must then succeed.
 fn assert_advice_works(seed: u64, refused: usize, reason: &str, advice: &[Event]) {
-    let mut story = generate::story(seed);
+    assert_advice_works_in(generate::story(seed), refused, reason, advice);
+}
+
+fn assert_advice_works_in(mut story: super::events::Story, refused: usize, reason: &str, advice: &[Event]) {
     story.events.truncate(refused + 1);
     story.events.extend_from_slice(advice);
     let played = play(&story);
@@ -45,7 +48,12 @@ fn a_repair_works_without_a_half_added_master_whose_certificates_have_expired() 
 fn a_master_that_returns_after_a_restore_with_expired_certificates_is_wiped_and_added_again() {
     let reset = |master| Event::Change(Which::First, Change::Reset(Master(master)));
     let advice = [reset(2), reset(4), run(Verb::Apply(vec![Edit::Remove(Master(3))]))];
-    assert_advice_works(1463, 19, "master02: the certificate", &advice);
+    let mut story = generate::story(1463);
+    // master02 dies before the renewal, which runs to its end, so that only master02 keeps its expired certificates.
+    let Event::Command(_, renewal) = &mut story.events[10] else { panic!("no renewal") };
+    renewal.end = End::Never;
+    story.events[10..=13].rotate_right(1);
+    assert_advice_works_in(story, 19, "master02: the certificate", &advice);
 }
 
 #[test]
