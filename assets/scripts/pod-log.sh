@@ -23,7 +23,10 @@ print_log() {
 # The client mixes its own warnings and errors into the container's output, but only the container's lines start with a
 # timestamp. Asking for the end of the log keeps a long one from running into the time limit.
 print_log_from() {
-  "$1" logs --timestamps --tail 20000 "$2" 2>&1 | sed -n 's/^[0-9]\{4\}-[0-9-]*T[0-9:.]*[Z+-][0-9:]* //p' | print_log
+  {
+    { "$1" logs --timestamps --tail 20000 "$2" 2>&1 || [ $? != 124 ] || echo timed-out >&3; } |
+      sed -n 's/^[0-9]\{4\}-[0-9-]*T[0-9:.]*[Z+-][0-9:]* //p' | print_log
+  } 3>&1
 }
 
 running=

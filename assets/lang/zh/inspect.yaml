@@ -1112,3 +1112,4 @@
 "kubelet's client certificate has expired on {n} workers, including {host}": "{n} 台 worker（包括 {host}）的 kubelet 客户端证书已过期"
 "The API will come back, but these nodes stay NotReady, and their pods may be evicted.": "API 会恢复，但这些节点仍为 NotReady，其上的 Pod 可能被驱逐。"
 "Run `banister renew` right after the restore.": "恢复完成后，请立即运行 `banister renew`。"
+"the container runtime did not return the log in time": "容器运行时未能及时返回日志"

@@ -108,7 +108,8 @@ impl Search<'_> {
             (error, _) if kubelet.backs_off => (State::Crashing, error),
             _ => (State::NotStarted, None),
         };
-        Outage { part, runs: Runs::StaticPod(manifest), state, line }
+        let unread = || LogLine::new(trs!("the container runtime did not return the log in time"), false);
+        Outage { part, runs: Runs::StaticPod(manifest), state, line: line.or_else(|| log.is_incomplete.then(unread)) }
     }
 
     /// Searches where people and banister put a manifest to stop its pod. Not in `/tmp`, where any user can put one.

@@ -18,6 +18,8 @@ pub struct PodLog {
     pub is_running: bool,
     /// Whether the kernel has killed the last container for its use of memory.
     pub is_out_of_memory: bool,
+    /// Whether the runtime took too long, so that a log lacks its end.
+    pub is_incomplete: bool,
     /// Of the newest container, then of the one before it. Without control characters, but not without secrets.
     pub logs: Vec<String>,
 }
@@ -38,6 +40,7 @@ pub fn parse(text: &str) -> PodLog {
         match line {
             "running" => seen.is_running = true,
             "oom" => seen.is_out_of_memory = true,
+            "timed-out" => seen.is_incomplete = true,
             "log" => seen.logs.push(String::new()),
             _ => {
                 if let Some((log, line)) = seen.logs.last_mut().zip(line.strip_prefix('|')) {
@@ -102,7 +105,14 @@ mod tests {
         let docker = r#"case "$*" in "ps -q -a"*) echo c1 ;; inspect*) echo '"OOMKilled": true,' ;; logs*) echo 2027-01-04T10:39:25.1Z last >&2 ;; esac"#;
         place.program("docker", docker);
         let logs = vec!["last\n".to_owned()];
-        assert_eq!(read(&place, false), PodLog { is_running: false, is_out_of_memory: true, logs });
+        assert_eq!(read(&place, false), PodLog { is_out_of_memory: true, logs, ..PodLog::default() });
+    }
+
+    #[test]
+    fn a_log_that_times_out_is_not_an_empty_log() {
+        let place = host();
+        place.program("crictl", r#"case "$*" in "ps -q -a"*) echo c1 ;; logs*) exit 124 ;; esac"#);
+        assert!(read(&place, true).is_incomplete);
     }
 
     #[test]
