@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use banister::{
-    cluster::Evictions,
+    cluster::{Evictions, HostName},
     engine::Outcome,
     practice::Scenario,
     procedures::{Masters, Task},
@@ -175,4 +175,19 @@ async fn the_wizard_names_a_loss_and_asks_and_a_later_pod_stops_a_script() {
     let view = steps.iter().find(|step| step.about().kind == "master.drain").unwrap().forecast().await.unwrap().view;
     assert!(view.notes[..view.warnings].concat().contains("store/cache-1 deletes the data"), "{view:?}");
     assert_eq!(view.condition.unwrap(), "Evict the pods on master03 despite these losses?");
+}
+
+#[tokio::test(start_paused = true)]
+async fn data_on_a_node_that_is_not_ready_is_deleted_only_by_choice() {
+    let mut outage = removal();
+    let mut cache = pod("cache-1", LEAVING);
+    cache["spec"]["volumes"] = json!([{ "name": "scratch", "emptyDir": {} }]);
+    run_pods(&outage, [cache]);
+    outage.desk.practice.with(|world| banister::practice::units::stop(world, &HostName::new(LEAVING), "kubelet"));
+    outage.desk.practice.pass(std::time::Duration::from_mins(1));
+    let told = blocked(&mut outage).await;
+    assert!(told.text.contains("--evict store/cache-1"), "{}", told.text);
+
+    choose(&mut outage, &["store/cache-1"]);
+    outage.run(Task::whole(Masters)).await.ends(Outcome::Done);
 }

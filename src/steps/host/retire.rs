@@ -12,6 +12,7 @@ use crate::{
     steps::{
         copy::proxy::ProxyUnit,
         etcd::remove::{Remains, aside, check_still_down, is_ours},
+        node::drain::stranded,
         prelude::*,
         safety::unhealthy,
     },
@@ -132,6 +133,11 @@ impl StepOn<Node> for Retire {
             plan.run(host, Do::SetAside { dir: kube.dir.clone(), to: aside.join("kubernetes") });
             if !kube.pki.starts_with(&kube.dir) {
                 plan.run(host, Do::SetAside { dir: kube.pki.clone(), to: aside.join("pki") });
+            }
+        }
+        if let Ok(Some(node)) = &remains.node {
+            for loss in stranded(&cx.kube().await?.1, node).await? {
+                plan.warn(loss.sentence());
             }
         }
         remains.delete_node(plan);

@@ -22,6 +22,8 @@ pub struct DrainState {
     gets_pods: bool,
     pods: NodePods,
     destinations: Destinations,
+    /// See [`stranded`].
+    stranded: Vec<Loss>,
 }
 
 /// The nodes that remain after the run. A new master that has not joined yet will be like the drained one.
@@ -47,8 +49,23 @@ async fn read_destinations(cx: &Ctx, api: &KubeLook, drained: &str) -> Result<De
     Ok(Destinations { nodes, departing: departing.into_iter().map(|node| node.name).collect() })
 }
 
+/// What is lost with a Node that is not Ready. No eviction can end without its kubelet, so its pods are deleted together
+/// with the Node, although their containers may still be running.
+pub(in crate::steps) async fn stranded(api: &KubeLook, node: &NodeSeen) -> Result<Vec<Loss>, KubeError> {
+    if node.ready == Ready::Yes {
+        return Ok(Vec::new());
+    }
+    let pods = NodePods::read(api, &node.name).await?;
+    let loss = |pod: &AppPod| Some(Loss { pod: pod.id.clone(), harm: pods.lasting_harm(pod)? });
+    Ok(pods.leaving.iter().filter_map(loss).collect())
+}
+
 impl DrainState {
-    async fn with_pods(mut self, cx: &Ctx, api: &KubeLook) -> Result<Self, KubeError> {
+    async fn with_pods(mut self, cx: &Ctx, api: &KubeLook, node: NodeSeen) -> Result<Self, KubeError> {
+        if node.ready != Ready::Yes {
+            return Ok(Self { stranded: stranded(api, &node).await?, ..self });
+        }
+        (self.node, self.gets_pods) = (node.name, !node.unschedulable);
         self.pods = NodePods::read(api, &self.node).await?;
         if !self.pods.leaving.is_empty() {
             self.destinations = read_destinations(cx, api, &self.node).await?;
@@ -61,7 +78,11 @@ impl DrainState {
         let mut obstacles = self.pods.obstacles(&self.destinations);
         obstacles.retain(|obstacle| !waits || obstacle.refusal != Refusal::Exhausted);
         let losses = self.pods.losses(&self.destinations);
-        let open: Vec<_> = losses.iter().filter(|loss| !cx.cluster.evictions.allow(&loss.pod.to_string())).collect();
+        let open: Vec<_> = losses
+            .iter()
+            .chain(&self.stranded)
+            .filter(|loss| !cx.cluster.evictions.allow(&loss.pod.to_string()))
+            .collect();
         obstacles.iter().map(|obstacle| obstacle.finding(host)).chain(unchosen(host, &open)).collect()
     }
 
@@ -83,13 +104,9 @@ impl StepOn<Node> for Drain {
     async fn read(&self, cx: &Ctx, master: &Node) -> Result<DrainState> {
         let (Remains { node, .. }, (at, api)) = tokio::try_join!(Remains::read(cx, master), cx.kube())?;
         let (pods, destinations) = (NodePods::default(), Destinations::default());
-        let empty = DrainState { at, node: String::new(), gets_pods: false, pods, destinations };
-        let node = node.map_err(|unclear| ActionError::Blocked(vec![unclear]))?;
-        // Without a kubelet, no eviction ends. Then the pods go together with the node.
-        let Some(NodeSeen { name, unschedulable, .. }) = node.filter(|node| node.ready == Ready::Yes) else {
-            return Ok(empty);
-        };
-        DrainState { node: name, gets_pods: !unschedulable, ..empty }.with_pods(cx, &api).await.map_err(|why| {
+        let empty = DrainState { at, node: String::new(), gets_pods: false, pods, destinations, stranded: Vec::new() };
+        let Some(node) = node.map_err(|unclear| ActionError::Blocked(vec![unclear]))? else { return Ok(empty) };
+        empty.with_pods(cx, &api, node).await.map_err(|why| {
             ActionError::Blocked(vec![Finding::block(
                 Some(&master.name),
                 tr!("its pods and their disruption budgets cannot be read: {why}", why),
