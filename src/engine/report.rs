@@ -190,7 +190,7 @@ impl Report {
     pub fn markdown_undo(&self) -> String {
         let mut out = trs!("\n## Steps that you can still roll back\n\n").to_owned();
         if self.undo.is_empty() {
-            out += trs!("None: no step was started, or all were rolled back.\n");
+            out += trs!("None: `banister undo` has nothing to roll back.\n");
         }
         for (step, actions) in &self.undo {
             let _ = writeln!(out, "- {}", text(step));

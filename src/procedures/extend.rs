@@ -112,6 +112,9 @@ impl Procedure for Extend {
                 recommended(tr!("continue the stopped run"))
             }
             (_, Some(..0)) => recommended(tr!("some have expired")),
+            _ if now.observed.transitions().open_rotation().is_some() => {
+                Verdict::Possible { note: tr!("finish the rotation first"), next: Next::plan(*self) }
+            }
             (_, Some(days)) if now.observed.all_findings().any(|one| one.remedy == Some(Remedy::ExtendCas)) => {
                 recommended(tr!("{days} days left", days))
             }

@@ -16,7 +16,7 @@
 "{size} bytes, sha256 {sum}": "{size} 字节，sha256 {sum}"
 "Rollback copies on the hosts: {stamp} in the backup directory. On this machine: {backups}.": "主机上的回滚副本：备份目录中的 {stamp}。本机上：{backups}。"
 "\n## Steps that you can still roll back\n\n": "\n## 仍可回滚的步骤\n\n"
-"None: no step was started, or all were rolled back.\n": "无：没有开始过任何步骤，或所有步骤都已回滚。\n"
+"None: `banister undo` has nothing to roll back.\n": "无：`banister undo` 没有可回滚的步骤。\n"
 "interrupted: banister was killed, or its machine went down": "中断：banister 被终止，或所在机器宕机"
 "\n## {began} by {operator}\n\nUntil {ended}{took}: {end}.\n": "\n## {began}，操作人 {operator}\n\n至 {ended}{took}：{end}。\n"
 "etcd before the run: {etcd}.\n": "任务开始前的 etcd：{etcd}。\n"

@@ -934,3 +934,4 @@
 "no snapshot was taken, because etcd is full; take a backup after `banister defrag`": "etcd 空间已满，因此没有创建快照；请在执行 `banister defrag` 之后备份"
 "workers with expired certificates stay NotReady: run `banister renew` now": "证书已过期的 worker 仍为 NotReady：请立即运行 `banister renew`"
 "If you took {host} out of a load balancer or DNS name for its removal, add it back.": "如果为了移除 {host} 而把它从负载均衡器或域名中摘除，请把它加回去。"
+"finish the rotation first": "先完成轮换"

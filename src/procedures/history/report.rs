@@ -7,7 +7,7 @@ use super::{
     runs::{Runs, latest_in, read_runs, split_by_file},
 };
 use crate::{
-    cluster::Cluster,
+    cluster::{BackupName, Cluster, backup_name},
     engine::report::{Report, Run, report},
     procedures::RunLogs,
 };
@@ -32,6 +32,10 @@ impl<'a> FullReport<'a> {
         let Some(latest) = latest_in(&changes) else { return Ok(None) };
         let mut frame = report_of(&changes[latest], run_logs, backups.display().to_string())?;
         frame.runs.clear();
+        // A rotation goes back by rounds, and deletes its rollback copies.
+        if BackupName::parse(&frame.stamp).is_some_and(|name| name.procedure == backup_name::ROTATE) {
+            frame.undo.clear();
+        }
         if frame.cluster.is_empty() {
             frame.cluster.clone_from(&cluster.name);
         }

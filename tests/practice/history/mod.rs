@@ -3,4 +3,4 @@
 mod choice;
 mod cron;
 mod retention;
-mod undo;
+pub mod undo;

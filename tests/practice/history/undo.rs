@@ -19,7 +19,7 @@ fn certificate(outage: &Outage) -> String {
     outage.desk.practice.read_text("master01:/etc/kubernetes/pki/apiserver.crt").unwrap()
 }
 
-fn run_logs(outage: &Outage) -> RunLogDir {
+pub fn run_logs(outage: &Outage) -> RunLogDir {
     RunLogDir(outage.desk.home.path().join("a/state").join(&outage.file.name))
 }
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, path::Path};
 
 use banister::{
     inspect::transition::{Purpose, Vault},
-    procedures::RoundChoice,
+    procedures::{RoundChoice, history::FullReport},
 };
 
 use super::{Outage, VAULT, all_keys, change, cluster, extra_live_keys, places};
@@ -82,6 +82,9 @@ async fn going_back_past_switch_after_drop_needs_the_old_key_from_a_backup() {
     one.options.only = [Purpose::FrontProxy].into();
     change(outage, one).await;
     assert_eq!(extra_live_keys(outage), []);
+    let run_logs = crate::practice::history::undo::run_logs(outage);
+    let report = FullReport::open(&run_logs, &outage.file, "backups".as_ref()).unwrap().unwrap();
+    assert_eq!(report.frame.undo, [], "the rollback copies are gone");
     change(outage, round(RoundChoice::Back)).await;
     outage.assert_blocked(round(RoundChoice::Back), "previous-ca.key").await;
     put(&outage.desk, "master02", "/etc/kubernetes/pki/previous-ca.key", &old);
