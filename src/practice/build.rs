@@ -105,12 +105,12 @@ fn save_snapshots(world: &mut World, scenario: &Scenario) {
         let Some((path, etcd)) = differs.snapshot.as_ref().zip(world.etcd.clusters.values().next()) else { continue };
         let Some(files) = world.hosts.get_mut(&HostName::new(name)).map(|host| &mut host.files) else { continue };
         let kind = Kind::File(etcd.database(etcd.leader.unwrap_or(0)).snapshot().into());
-        files.lay(path, Entry { kind, mode: 0o600, owner: Owner::root(), mtime: files.now - 9 * 3600 });
+        files.lay(path, Entry { kind, mode: 0o600, owner: Owner::root(), mtime: files.now - Duration::from_hours(9) });
         let newer = serde_json::json!({ "kind": "ConfigMap", "metadata": { "name": "prices" } });
         world.kube.stores.entry(etcd.id).or_default().create(
             "/api/v1/namespaces/shop/configmaps",
             newer,
-            files.now,
+            files.now.as_second(),
             "",
         );
     }

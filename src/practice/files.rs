@@ -3,6 +3,7 @@
 use std::path::{Component, Path, PathBuf};
 
 use bytes::Bytes;
+use jiff::Timestamp;
 
 use super::entries::Entries;
 use crate::remote::op::{Owner, sha256_hex};
@@ -21,8 +22,8 @@ pub struct Entry {
     /// Permission bits, without the file type.
     pub mode: u32,
     pub owner: Owner,
-    /// Modification time in seconds since the epoch.
-    pub mtime: i64,
+    /// Modification time, by the host's clock.
+    pub mtime: Timestamp,
 }
 
 /// Errors of the file system, with the messages of the C library (`LC_ALL=C`).
@@ -61,8 +62,10 @@ pub struct Files {
     pub free: u64,
     /// Number of changes so far, by which kubelet notices new manifests.
     pub changes: u64,
-    /// Modification time for new entries, in seconds since the epoch.
-    pub now: i64,
+    /// Modification time for new entries.
+    pub now: Timestamp,
+    /// The value of `now` when a file was last written.
+    pub(super) written: Timestamp,
 }
 
 /// Maximum number of links in a path, as in Linux.
@@ -70,10 +73,10 @@ const MOST_LINKS: usize = 40;
 
 impl Files {
     /// Creates an empty file system with this free space in bytes.
-    pub fn new(free: u64, now: i64) -> Self {
+    pub fn new(free: u64, now: Timestamp) -> Self {
         let mut entries = Entries::default();
         entries.insert(PathBuf::from("/"), directory(0o755, now));
-        Self { entries, read_only: false, free, changes: 0, now }
+        Self { entries, read_only: false, free, changes: 0, now, written: now }
     }
 
     /// Entry at a path. Does not follow a link in the last part.
@@ -174,6 +177,11 @@ impl Files {
         self.below(dir).map(|(p, _)| p).filter(|p| p.parent() == Some(&real)).cloned().collect()
     }
 
+    fn note_change(&mut self) {
+        self.changes += 1;
+        self.written = self.now;
+    }
+
     /// Fails if the file system is read-only.
     pub fn writable(&self) -> Result<(), Errno> {
         if self.read_only { Err(Errno::ReadOnly) } else { Ok(()) }
@@ -201,7 +209,7 @@ impl Files {
         self.free = self.free - size + freed;
         let entry = Entry { kind: Kind::File(bytes), mode, owner, mtime: self.now };
         self.entries.insert(path, entry);
-        self.changes += 1;
+        self.note_change();
         Ok(())
     }
 
@@ -213,7 +221,7 @@ impl Files {
             }
         }
         self.entries.insert(path.to_owned(), entry);
-        self.changes += 1;
+        self.note_change();
     }
 
     /// `mkdir -p`, with this mode for new directories.
@@ -255,7 +263,7 @@ impl Files {
         }
         let entry = Entry { kind: Kind::Link(to.to_owned()), mode: 0o777, owner: Owner::root(), mtime: self.now };
         self.entries.insert(self.real_parent(path).ok_or(Errno::NotThere)?, entry);
-        self.changes += 1;
+        self.note_change();
         Ok(())
     }
 
@@ -268,7 +276,7 @@ impl Files {
             self.entries.remove(&path);
             self.free += freed;
         }
-        self.changes += 1;
+        self.note_change();
         Ok(())
     }
 
@@ -284,7 +292,7 @@ impl Files {
             return Ok(());
         }
         self.remove(&to)?;
-        self.changes += 1;
+        self.note_change();
         let paths: Vec<_> = self.tree(&from).map(|(path, _)| path.clone()).collect();
         for path in paths {
             if let Some(entry) = self.entries.remove(&path) {
@@ -308,7 +316,7 @@ impl Files {
             return Err(Errno::NoSpace);
         }
         self.free -= needed;
-        self.changes += 1;
+        self.note_change();
         for (path, entry) in copied {
             self.entries.insert(path, entry);
         }
@@ -316,7 +324,7 @@ impl Files {
     }
 }
 
-fn directory(mode: u32, mtime: i64) -> Entry {
+fn directory(mode: u32, mtime: Timestamp) -> Entry {
     Entry { kind: Kind::Dir, mode, owner: Owner::root(), mtime }
 }
 
@@ -366,7 +374,7 @@ mod tests {
     use super::*;
 
     fn files() -> Files {
-        let mut files = Files::new(1000, 5);
+        let mut files = Files::new(1000, Timestamp::UNIX_EPOCH);
         files.make_dirs(Path::new("/etc/a"), 0o755).unwrap();
         files
     }

@@ -8,8 +8,8 @@ use std::{
 };
 
 use super::{
-    clock::epoch_ms,
     files::{Entry, Files},
+    host_clock::HostClock,
     units::{Exit, Unit},
 };
 use crate::{
@@ -86,8 +86,7 @@ pub struct Host {
     pub filter_lines: Vec<String>,
     /// Whether SELinux is enforcing; `None` if the host has no SELinux.
     pub selinux: Option<bool>,
-    /// Error of the host's clock in milliseconds.
-    pub clock_ms: i64,
+    pub clock: HostClock,
     pub power: Power,
     /// Whether it can never be switched on again.
     pub is_destroyed: bool,
@@ -111,7 +110,8 @@ pub struct Host {
 impl Host {
     /// Creates a running host with an empty disk.
     pub fn new(name: HostName, address: IpAddr, role: Role, free: u64, first_pid: u32) -> Self {
-        let mut files = Files::new(free, epoch_ms() / 1000);
+        let clock = HostClock::default();
+        let mut files = Files::new(free, clock.now());
         // Cannot fail on an empty disk. `/run` holds files that real hosts keep in memory.
         let _ = files.make_dirs(Path::new("/run"), 0o755);
         let _ = files.make_dirs(Path::new(lock::DIR), 0o700);
@@ -128,7 +128,7 @@ impl Host {
             ufw: None,
             filter_lines: Vec::new(),
             selinux: None,
-            clock_ms: 0,
+            clock,
             power: Power::Up,
             is_destroyed: false,
             line: Line::default(),
@@ -145,28 +145,12 @@ impl Host {
 
     /// Time of day on the host, in milliseconds since the epoch.
     pub fn epoch_ms(&self) -> i64 {
-        epoch_ms() + self.clock_ms
+        self.clock.now().as_millisecond()
     }
 
-    /// The start time of a new process. The time of day stands still while simulated time passes, so this adds the two seconds
-    /// that lie between a write and the restart of its reader.
-    pub fn start_ticks(&self) -> u64 {
-        (self.ticks() / 100 + 2) * 100
-    }
-
-    /// Clock ticks since the host's boot.
-    pub fn ticks(&self) -> u64 {
-        u64::try_from(self.epoch_ms() / 10).unwrap_or(0) % 1_000_000_000
-    }
-
-    /// Time of the last boot, in seconds since the epoch.
-    pub fn boot(&self) -> i64 {
-        self.epoch_ms() / 1000 - i64::try_from(self.ticks() / 100).unwrap_or(0)
-    }
-
-    /// Converts the start of a process from clock ticks to seconds since the epoch.
-    pub fn started_at(&self, ticks: u64) -> i64 {
-        self.boot() + (ticks / 100).cast_signed()
+    /// The start of a process at this simulated time, in clock ticks since the boot.
+    pub fn start_ticks(&self, now: Duration) -> u64 {
+        self.clock.start_ticks(self.files.written, now)
     }
 
     /// Hostname from `/etc/hostname`.

@@ -15,6 +15,7 @@ pub mod faults;
 pub mod files;
 pub mod hook;
 pub mod host;
+pub mod host_clock;
 pub mod kube;
 mod layouts;
 mod memo;

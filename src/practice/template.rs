@@ -78,7 +78,12 @@ impl<'a> Template<'a> {
         for named in spec.each.map_or_else(|| vec![node], |group| self.roster.group(group)) {
             let Some(kind) = self.kind(host, named, spec) else { continue };
             let path = self.fill(&spec.path.to_string_lossy(), named);
-            let entry = Entry { kind, mode: spec.mode(), owner: spec.owner(), mtime: host.files.now - MADE };
+            let entry = Entry {
+                kind,
+                mode: spec.mode(),
+                owner: spec.owner(),
+                mtime: host.files.now - jiff::SignedDuration::from_secs(MADE),
+            };
             host.files.lay(Path::new(&path), entry);
         }
     }

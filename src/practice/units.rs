@@ -249,7 +249,7 @@ pub fn start(world: &mut World, name: &HostName, unit: &str, by_hand: bool) {
     host.log(unit, format!("Started {}.", description(&text, unit)));
     let (args, mut env) = command_line(host, &text);
     env.retain(|name, _| name.starts_with("ETCD_"));
-    let start = host.start_ticks();
+    let start = host.start_ticks(world.clock.now());
     if let Some(entry) = host.units.get_mut(unit) {
         entry.start = start;
         entry.args = args.join(" ");

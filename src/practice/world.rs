@@ -113,6 +113,7 @@ impl World {
                 kube::powered_off(self, name);
             }
             (Power::Down, Power::Up) => {
+                host.clock.reboot();
                 let wants = host.files.children(std::path::Path::new("/etc/systemd/system/multi-user.target.wants"));
                 let named = |p: std::path::PathBuf| p.file_stem().map(|s| s.to_string_lossy().into_owned());
                 for unit in wants.into_iter().filter_map(named) {

@@ -29,7 +29,7 @@ impl Operator for Meddler {
     async fn confirm(&self, request: ConfirmRequest) -> Option<Confirmed> {
         if request.step.to_string() == "kube.addresses@master04" {
             let kind = Kind::File("listen: 10.10.33.37\n".to_owned().into());
-            let entry = Entry { kind, mode: 0o600, owner: Owner::root(), mtime: 0 };
+            let entry = Entry { kind, mode: 0o600, owner: Owner::root(), mtime: jiff::Timestamp::UNIX_EPOCH };
             let master = HostName::new("master04");
             self.0.with(|world| world.hosts.get_mut(&master).unwrap().files.lay(Path::new(STRAY), entry));
         }

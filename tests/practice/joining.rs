@@ -22,7 +22,12 @@ pub const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
 
 /// Writes a file, and creates its directory.
 pub fn lay(desk: &TestCluster, host: &str, path: &str, text: &str) {
-    let entry = Entry { kind: Kind::File(text.to_owned().into()), mode: 0o600, owner: Owner::root(), mtime: 0 };
+    let entry = Entry {
+        kind: Kind::File(text.to_owned().into()),
+        mode: 0o600,
+        owner: Owner::root(),
+        mtime: jiff::Timestamp::UNIX_EPOCH,
+    };
     desk.host(host, |host| host.files.lay(path.as_ref(), entry));
 }
 

@@ -22,7 +22,12 @@ const SELF_SIGNED: [&str; 2] = ["/var/lib/kubelet/pki/kubelet.crt", "/var/lib/ku
 const SECRET: &str = "/api/v1/namespaces/kube-system/secrets/calico-etcd-secrets";
 
 pub(super) fn put(desk: &TestCluster, host: &str, path: &str, text: &str) {
-    let entry = Entry { kind: Kind::File(text.to_owned().into()), mode: 0o600, owner: Owner::root(), mtime: 0 };
+    let entry = Entry {
+        kind: Kind::File(text.to_owned().into()),
+        mode: 0o600,
+        owner: Owner::root(),
+        mtime: jiff::Timestamp::UNIX_EPOCH,
+    };
     desk.host(host, |h| h.files.lay(Path::new(path), entry));
 }
 

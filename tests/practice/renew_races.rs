@@ -37,7 +37,7 @@ impl Hook for StartsJustBefore {
     async fn before(&self, change: &Mutation) {
         if change.host.as_str() == "master01" && change.what.contains(KUBECONFIG) {
             self.0.with(|world| {
-                let now = world.hosts[&change.host].ticks();
+                let now = world.hosts[&change.host].clock.ticks();
                 let process = scheduler(world);
                 (process.pid, process.start) = (LATE_PID, now);
             });
@@ -63,19 +63,19 @@ async fn a_component_that_starts_just_before_the_write_is_restarted() {
 #[tokio::test(start_paused = true)]
 async fn after_a_change_by_another_tool_only_a_process_that_is_certainly_newer_keeps_running() {
     // The file is older, of the same second, newer, or from before the clock was set back.
-    for (seconds_after_start, restarts) in [(-2, false), (0, true), (1, true), (2, true), (7200, true)] {
+    for (ms_after_start, restarts) in [(-2000, false), (-300, true), (300, true), (2000, true), (7_200_000, true)] {
         let desk = TestCluster::unchanged("kubeadm");
-        let start = desk.host("master01", |host| (host.ticks() / 100 - 60) * 100 + 50);
+        let start = desk.host("master01", |host| (host.clock.ticks() / 100 - 60) * 100 + 50);
         let old = desk.practice.with(|world| {
             scheduler(world).start = start;
             scheduler(world).pid
         });
         desk.host("master01", |host| {
             let path = Path::new(KUBECONFIG);
-            let mtime = host.started_at(start) + seconds_after_start;
+            let mtime = host.clock.started_at(start) + jiff::SignedDuration::from_millis(ms_after_start);
             host.files.lay(path, Entry { mtime, ..host.files.entry(path).unwrap().clone() });
         });
         assert_done(&desk.renew(Some(30)).await);
-        assert_eq!(desk.practice.with(|world| scheduler(world).pid) != old, restarts, "{seconds_after_start}");
+        assert_eq!(desk.practice.with(|world| scheduler(world).pid) != old, restarts, "{ms_after_start} ms");
     }
 }

@@ -19,7 +19,8 @@ use crate::support::harness::{Ran, TestCluster};
 
 fn lay(host: &mut Host, path: &str, text: &str) {
     let kind = Kind::File(text.to_owned().into());
-    host.files.lay(Path::new(path), Entry { kind, mode: 0o600, owner: Owner::root(), mtime: 0 });
+    host.files
+        .lay(Path::new(path), Entry { kind, mode: 0o600, owner: Owner::root(), mtime: jiff::Timestamp::UNIX_EPOCH });
 }
 
 /// Everything that a run showed, and what it recorded.

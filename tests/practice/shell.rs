@@ -118,3 +118,18 @@ fn a_seed_always_chooses_the_same_drill() {
     assert_eq!(chosen(), chosen());
     assert!(std::collections::BTreeSet::from_iter(chosen()).len() > 6);
 }
+
+#[tokio::test(start_paused = true)]
+async fn each_component_keeps_its_own_version_until_it_restarts() {
+    let (practice, mut shell) = logged_in("kubeadm");
+    let versions = |shell: &mut Shell| {
+        let server = shell.run("kubectl -s https://10.10.33.37:6443 version | grep Server").output;
+        let kubelet = shell.run("kubectl get nodes master01 | grep master01").output;
+        [server, kubelet].map(|line| line.split_whitespace().last().unwrap().to_owned())
+    };
+    assert_eq!(versions(&mut shell), ["v1.36.3", "v1.36.3"]);
+    shell.run("sed -i s/v1.36.3/v1.37.1/ /etc/kubernetes/manifests/kube-apiserver.yaml");
+    practice.pass(Duration::from_mins(1));
+    assert_eq!(versions(&mut shell), ["v1.37.1", "v1.36.3"]);
+    assert!(shell.run("kubectl -s https://10.10.33.38:6443 version").output.contains("Server Version: v1.36.3"));
+}

@@ -37,7 +37,10 @@ pub struct VirtualIp {
 
 fn lay(host: &mut Host, path: impl AsRef<Path>, text: &str, mode: u32) {
     let kind = Kind::File(text.to_owned().into());
-    host.files.lay(path.as_ref(), Entry { kind, mode, owner: Owner::root(), mtime: host.files.now - MADE });
+    host.files.lay(
+        path.as_ref(),
+        Entry { kind, mode, owner: Owner::root(), mtime: host.files.now - jiff::SignedDuration::from_secs(MADE) },
+    );
 }
 
 fn haproxy_cfg(cluster: &Cluster, address: IpAddr) -> String {

@@ -55,7 +55,7 @@ pub fn is_running(world: &World, name: &HostName, program: Program) -> bool {
 /// Reads a file as the program does. `paused` is a server that counts as disabled.
 fn read(host: &Host, program: Program, paused: Option<&str>) -> Result<Loaded, String> {
     let text = host.files.text(conf_of(program)).ok_or("cannot open the configuration file")?;
-    let mut loaded = Loaded { at: host.start_ticks(), ..Loaded::default() };
+    let mut loaded = Loaded { at: host.start_ticks(std::time::Duration::MAX), ..Loaded::default() };
     if program == Program::Keepalived {
         let conf = Keepalived::parse(&text).map_err(|error| error.to_string())?;
         if conf.commands().iter().all(|script| host.files.is_program(script.as_ref())) {

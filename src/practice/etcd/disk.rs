@@ -66,7 +66,10 @@ pub fn modeled(world: &World, host: &Host, path: &Path) -> Option<Database> {
 pub fn entry(world: &World, host: &Host, path: &Path) -> Option<Entry> {
     let entry = host.files.followed(path)?.clone();
     Some(match modeled(world, host, path) {
-        Some(database) => Entry { kind: Kind::File(database.file().into()), mtime: database.changed, ..entry },
+        Some(database) => {
+            let mtime = jiff::Timestamp::from_second(database.changed).unwrap_or_default();
+            Entry { kind: Kind::File(database.file().into()), mtime, ..entry }
+        }
         None => entry,
     })
 }

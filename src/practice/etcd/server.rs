@@ -61,7 +61,7 @@ impl Served {
         let process = world.etcd.process(&self.at.host, self.at.pid).ok_or_else(closed)?;
         let host = world.hosts.get(&self.at.host).ok_or_else(closed)?;
         let pair = if self.peer { &process.config.peer } else { &process.config.client };
-        let callers = pair.ca.as_deref().map_or(Callers::Unasked, |ca| Callers::Of(ca, host.clock_ms / 1000));
+        let callers = pair.ca.as_deref().map_or(Callers::Unasked, |ca| Callers::Of(ca, host.clock.error.as_secs()));
         tls::config(&host.files.open(&pair.cert)?, &host.files.open(&pair.key)?, callers, &[b"h2", b"http/1.1"])
     }
 

@@ -41,7 +41,9 @@ impl Fault {
             Self::DiskFull { .. } => host.files.free = host.full.take().unwrap_or(host.files.free),
             Self::ReadOnly { .. } => host.files.read_only = on,
             Self::PackagesLocked { .. } => host.packages_locked = on,
-            Self::ClockOff { seconds, .. } => host.clock_ms = if on { seconds * 1000 } else { 0 },
+            Self::ClockOff { seconds, .. } => {
+                host.clock.error = jiff::SignedDuration::from_secs(if on { *seconds } else { 0 })
+            }
             Self::UnitFails { .. } => host.broken = on.then(|| broken_unit(cluster)),
             Self::MemberDown { .. } | Self::DataLost { .. } => {
                 if on && matches!(self, Self::DataLost { .. }) {

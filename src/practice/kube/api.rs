@@ -140,7 +140,7 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
             }
             return Ok(health(path, &checks, asked.query.contains("verbose")));
         }
-        "/version" => return Ok(version(world.kube.kubelets.get(host).map_or("v1.20.1", |k| k.version.as_str()))),
+        "/version" => return Ok(version(process.map_or("", |process| &process.version))),
         _ if !is_master => check_access(&user, path, asked)?,
         _ => {}
     }

@@ -120,7 +120,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str, progr
         )));
     }
     let node = flag(&args, "hostname-override").map_or_else(|| host.hostname().to_lowercase(), str::to_owned);
-    let version = layout::says(&host.files.read(program.as_ref()).unwrap_or_default()).unwrap_or_default();
+    let version = layout::version_of(&host.files, program.as_ref()).unwrap_or_default();
     let has_certificate = settings["tlsCertFile"].is_string();
     create_files(&mut host.files, has_certificate);
     let line = klog(host, 'I', &format!("kubelet_node_status.go:71] Attempting to register node {node}"));
@@ -135,7 +135,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str, progr
         node,
         server: kubeconfig.as_ref().and_then(|path| endpoint::server_in(&host.files.text(path)?)),
         kubeconfig,
-        version: version.split_whitespace().last().unwrap_or_default().to_owned(),
+        version,
         since,
         registered: false,
         serving,

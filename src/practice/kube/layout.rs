@@ -1,6 +1,6 @@
 //! Files on the hosts of a Kubernetes cluster, and objects in its API, as if the cluster had run for a long time.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use serde::Deserialize;
@@ -17,6 +17,7 @@ use crate::{
     formats::flags::flag,
     practice::{
         clock::epoch_ms,
+        files::Files,
         scenario::{FileSpec, ScenarioError, read_yaml},
         template::Template,
         units,
@@ -118,6 +119,11 @@ pub(in crate::practice) fn program(spec: &FileSpec) -> Option<Bytes> {
 pub fn says(bytes: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(&bytes[..bytes.len().min(400)]).into_owned();
     text.lines().nth(1)?.strip_prefix("version: ").map(str::to_owned)
+}
+
+/// The version of a Kubernetes binary, which is the last word of its output.
+pub fn version_of(files: &Files, binary: &Path) -> Option<String> {
+    says(&files.read(binary).ok()?)?.split_whitespace().last().map(str::to_owned)
 }
 
 /// Adds Kubernetes to hosts that already have etcd.

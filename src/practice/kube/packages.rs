@@ -44,7 +44,15 @@ pub struct PackageFile {
 pub fn unpack(host: &mut Host, package: &Package, ago: i64) {
     for file in &package.files {
         let kind = Kind::File(file.bytes.clone());
-        host.files.lay(&file.path, Entry { kind, mode: file.mode, owner: Owner::root(), mtime: host.files.now - ago });
+        host.files.lay(
+            &file.path,
+            Entry {
+                kind,
+                mode: file.mode,
+                owner: Owner::root(),
+                mtime: host.files.now - jiff::SignedDuration::from_secs(ago),
+            },
+        );
     }
 }
 

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use super::kubeadm;
 use super::{
     apiserver::{Apiserver, READS_AGAIN, read_optional},
-    docker, proxy,
+    docker, layout, proxy,
     token_controller::TokenController,
 };
 use crate::{
@@ -79,6 +79,8 @@ pub struct Process {
     pub manifest: Value,
     /// Command line, with the program first.
     pub args: Vec<String>,
+    /// The version that it was started with, such as `v1.36.3`.
+    pub version: String,
     pub phase: Phase,
     /// 0 if there is no process.
     pub pid: u32,
@@ -116,6 +118,7 @@ impl Process {
             is_unit: false,
             manifest,
             args,
+            version: String::new(),
             phase,
             pid: 0,
             start: 0,
@@ -135,6 +138,13 @@ impl Process {
 
     pub fn program(&self) -> &str {
         self.args.first().map_or("", |a| a.rsplit('/').next().unwrap_or(a))
+    }
+
+    /// The tag of a static pod's image, or what the binary of a unit reports.
+    fn installed_version(&self, files: &Files) -> String {
+        let tag = self.manifest["spec"]["containers"][0]["image"].as_str().and_then(|image| image.rsplit_once(':'));
+        let of_binary = || layout::version_of(files, self.args.first()?.as_ref());
+        tag.map(|(_, tag)| tag.to_owned()).or_else(of_binary).unwrap_or_else(|| "unknown".into())
     }
 
     pub fn is_apiserver(&self) -> bool {
@@ -267,7 +277,7 @@ pub fn settle_now(world: &mut World) {
         let process = &mut world.kube.processes[at];
         if let Phase::Running(_) = process.phase {
             process.listens = Some(Duration::ZERO);
-            process.start = process.start.saturating_sub(super::layout::RUNS_FOR);
+            process.start = process.start.saturating_sub(layout::RUNS_FOR);
         }
         if let Some(api) = &mut process.api {
             api.up = true;
@@ -307,15 +317,15 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     process.pid = pid;
     process.phase = Phase::Running(now);
     process.listens = Some(now + wait);
-    process.start = host.start_ticks();
+    process.start = host.start_ticks(now);
     if api.is_some() {
         world.kube.kubelet_clients.remove(&host.name);
     }
     process.api = api;
     process.token_controller = TokenController::read(&host.files, &process.args);
     process.alive = Some(watch::channel(()).0);
-    let version = world.kube.kubelets.get(&host.name).map_or("unknown", |kubelet| &kubelet.version);
-    log(host, process.program(), 'I', &format!("server.go:189] Version: {version}"));
+    process.version = process.installed_version(&host.files);
+    log(host, process.program(), 'I', &format!("server.go:189] Version: {}", process.version));
     let name = host.name.clone();
     if process.program() == NGINX
         && let Err(why) = proxy::start_pod(world, &name, pid)
@@ -332,7 +342,7 @@ fn launch_etcd(world: &mut World, at: usize, now: Duration) {
     }
     let Some(host) = world.hosts.get_mut(&process.host) else { return };
     let pid = host.new_pid();
-    let start = host.start_ticks();
+    let start = host.start_ticks(now);
     let image = process.manifest["spec"]["containers"][0]["image"].as_str().unwrap_or_default();
     let launch = Launch {
         host: process.host.clone(),
@@ -392,7 +402,7 @@ pub(super) fn log(host: &mut Host, program: &str, letter: char, words: &str) {
 
 /// Formats a log line as klog does.
 pub(super) fn klog(host: &Host, letter: char, words: &str) -> String {
-    let now = jiff::Timestamp::from_millisecond(host.epoch_ms()).unwrap_or_default();
+    let now = host.clock.now();
     format!("{letter}{}       1 {words}", now.strftime("%m%d %H:%M:%S.%6f"))
 }
 

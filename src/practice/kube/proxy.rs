@@ -1,6 +1,9 @@
 //! nginx as a unit or a static pod, on the loopback interface of its host.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use super::docker::{self, CONF, Container, State};
 use crate::{
@@ -89,7 +92,7 @@ pub fn list(world: &World, host: &Host) -> Done {
         None => format!("cgroup /kubepods/burstable/pod{}/{id}\nmount 8:1 /etc/nginx /etc/nginx", &id[..32]),
     };
     let age = u64::try_from(host.epoch_ms() / 1000 - proxy.started / 1000).unwrap_or(0);
-    let start = host.start_ticks().saturating_sub(age * 100);
+    let start = host.start_ticks(Duration::MAX).saturating_sub(age * 100);
     let title = format!("nginx: master process {executable} {}", args.join(" "));
     Done::out(format!(
         "proxy nginx {pid}\nuid 0\n{place}\nexe {executable}\ncwd /\narg {title}\nstart {start}\nhost 8:1 / /\n"

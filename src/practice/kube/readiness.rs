@@ -36,6 +36,7 @@ pub(super) fn apply(world: &World, etcd: u64, pod: &mut Value) -> Option<()> {
     if elapsed.is_some_and(|time| (REPORTS..PROBED).contains(&time)) {
         ready["status"] = "False".into();
     }
-    ready["lastTransitionTime"] = rfc3339(world.hosts.get(host)?.started_at(reporter_started.as_secs() * 100)).into();
+    let since = world.hosts.get(host)?.clock.started_at(reporter_started.as_secs() * 100);
+    ready["lastTransitionTime"] = rfc3339(since.as_second()).into();
     Some(())
 }

@@ -22,9 +22,10 @@ const KEY: &str = "/var/lib/kubelet/pki/kubelet.key";
 /// Writes the certificate and key that a kubelet has made for itself `age` days ago. They last a year.
 pub fn sign_itself(host: &mut Host, age: i64) -> Result<(), rcgen::Error> {
     let name = host.hostname().to_lowercase();
-    let time = host.files.now - age * 86_400;
-    let ca = authority(params(&[(DnType::CommonName, &format!("{name}-ca@{time}"))], age, 365))?;
-    let mut own = params(&[(DnType::CommonName, &format!("{name}@{time}"))], age, 365);
+    let time = host.files.now - jiff::SignedDuration::from_hours(age * 24);
+    let second = time.as_second();
+    let ca = authority(params(&[(DnType::CommonName, &format!("{name}-ca@{second}"))], age, 365))?;
+    let mut own = params(&[(DnType::CommonName, &format!("{name}@{second}"))], age, 365);
     own.not_before -= time::Duration::hours(1);
     own.subject_alt_names.push(SanType::DnsName(name.try_into()?));
     let pair = leaf(&ca, own, &[ExtendedKeyUsagePurpose::ServerAuth])?;

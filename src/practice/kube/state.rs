@@ -40,6 +40,8 @@ pub struct Kube {
     pub denied: Option<(String, String)>,
     /// Hosts whose apiserver cannot fill its caches, as if it could not decrypt Secrets: `/readyz` fails, `/healthz` is ok.
     pub unready: BTreeSet<HostName>,
+    /// The programs whose processes run, but fail to take their Lease.
+    pub without_leader: BTreeSet<String>,
     /// Error of an apiserver's connections to a kubelet, by the apiserver's host and the name of the node.
     pub unreached: BTreeMap<(HostName, String), String>,
     /// Certificate with which each apiserver has last connected to a kubelet.

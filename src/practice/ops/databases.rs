@@ -55,7 +55,7 @@ pub fn find(world: &World, host: &Host, data: &Path, backups: &Path, named: &[Pa
     found.sort_by_key(|(_, entry)| Reverse(entry.mtime));
     let mut out = String::new();
     for (path, entry) in [data.join(disk::DATABASE)].iter().chain(named).filter_map(stat).chain(found) {
-        let _ = writeln!(out, "{} {} {}", size(&entry), entry.mtime, path.display());
+        let _ = writeln!(out, "{} {} {}", size(&entry), entry.mtime.as_second(), path.display());
     }
     for dir in &host.slow_dirs {
         let _ = writeln!(out, "begin {}", dir.display());

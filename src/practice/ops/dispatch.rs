@@ -25,12 +25,16 @@ pub fn run(world: &mut World, name: &HostName, op: &Op, input: &[u8]) -> Done {
     let Some(host) = world.hosts.get_mut(name) else {
         return Done::failed(255, format!("{name}: no such host in this practice cluster\n"));
     };
-    host.files.now = host.epoch_ms() / 1000;
+    host.files.now = host.clock.now();
+    let changes = host.files.changes;
     let done = match op {
         Op::Look(op) => run_look(world, name, op),
         Op::Do(op) => run_do(world, name, op),
         Op::Put(op) => run_put(world, name, op, input),
     };
+    if let Some(host) = world.hosts.get_mut(name).filter(|host| host.files.changes != changes) {
+        host.clock.wrote_at = world.clock.now();
+    }
     done.unwrap_or_else(|failure| failure)
 }
 

@@ -5,7 +5,6 @@ use std::path::Path;
 use super::Done;
 use crate::{
     practice::{
-        clock::epoch_ms,
         files::{Entry, Kind},
         host::Host,
     },
@@ -16,13 +15,13 @@ use crate::{
 };
 
 /// Locks expire in real time, however fast simulated time runs.
-fn now() -> u64 {
-    u64::try_from(epoch_ms() / 1000).unwrap_or(0)
+fn now(host: &Host) -> u64 {
+    host.clock.now().as_second().unsigned_abs()
 }
 
 /// Prints the current lock as the script does.
 fn print(host: &Host) -> Option<String> {
-    host.files.text(PATH).map(|text| format!("{text}now={}\n", now()))
+    host.files.text(PATH).map(|text| format!("{text}now={}\n", now(host)))
 }
 
 /// Acquires or renews the lock.
@@ -34,9 +33,9 @@ pub fn acquire(host: &mut Host, holder: &Holder, lease: u32, over: Option<&Over>
     if own.is_none() && lock.as_ref().is_some_and(|l| !may_replace(l)) {
         return Err(Done { status: HELD, ..Done::out(printed.unwrap_or_default()) });
     }
-    let start = jiff::Timestamp::from_millisecond(host.epoch_ms()).unwrap_or_default();
+    let start = host.clock.now();
     let since = own.map_or_else(|| start.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(), |l| l.since.clone());
-    let kind = Kind::File(text(holder, &since, now() + u64::from(lease)).into());
+    let kind = Kind::File(text(holder, &since, now(host) + u64::from(lease)).into());
     host.files.lay(Path::new(PATH), Entry { kind, mode: 0o600, owner: Owner::root(), mtime: host.files.now });
     Ok(Done::out(print(host).unwrap_or_default()))
 }

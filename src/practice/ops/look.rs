@@ -51,7 +51,7 @@ fn stat_line(host: &Host, path: &Path, largest: u64) -> String {
     let owner = owner(host, entry);
     let size = size(entry);
     let sum = sha256(entry).filter(|_| size <= largest).unwrap_or_else(|| "-".into());
-    format!("{link}{kind} {:o} {owner} {size} {} {sum} {}\n", entry.mode, entry.mtime, path.display())
+    format!("{link}{kind} {:o} {owner} {size} {} {sum} {}\n", entry.mode, entry.mtime.as_second(), path.display())
 }
 
 pub fn stat(host: &Host, paths: &[PathBuf]) -> Done {
@@ -158,7 +158,7 @@ pub fn facts(world: &World, host: &Host, ports: &[u16], space: &[PathBuf], progr
     add("arch", "x86_64");
     add("hostname", &host.hostname());
     add("machine_id", host.files.text("/etc/machine-id").unwrap_or_default().trim());
-    add("boot", &host.boot().to_string());
+    add("boot", &host.clock.boot().to_string());
     for address in super::balancer::addresses_of(world, host) {
         add("addr", &address.to_string());
     }

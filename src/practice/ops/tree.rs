@@ -61,7 +61,7 @@ fn packed(files: &Files, root: &Path, except: &[PathBuf]) -> std::io::Result<Vec
         header.set_gid(id(&entry.owner.group));
         header.set_username(&entry.owner.user)?;
         header.set_groupname(&entry.owner.group)?;
-        header.set_mtime(u64::try_from(entry.mtime).unwrap_or(0));
+        header.set_mtime(u64::try_from(entry.mtime.as_second()).unwrap_or(0));
         header.set_size(0);
         match &entry.kind {
             Kind::File(bytes) => {
@@ -126,7 +126,7 @@ fn unpacked(files: &mut Files, stage: &Path, input: &[u8]) -> Result<(), String>
         let user = header.username().ok().flatten().unwrap_or("root").to_owned();
         let group = header.groupname().ok().flatten().unwrap_or("root").to_owned();
         let mode = header.mode().unwrap_or(0o644);
-        let mtime = header.mtime().unwrap_or(0).cast_signed();
+        let mtime = jiff::Timestamp::from_second(header.mtime().unwrap_or(0).cast_signed()).unwrap_or_default();
         let parts = path.components().filter(|c| matches!(c, Component::Normal(_)));
         let target = stage.components().chain(parts).collect::<PathBuf>();
         files.lay(&target, Entry { kind, mode, owner: Owner { user, group }, mtime });
@@ -154,7 +154,7 @@ pub fn list(host: &Host, dir: &Path, except: &[PathBuf]) -> Done {
         };
         let owner = look::owner(host, entry);
         let size = size(entry);
-        let _ = writeln!(stats, "S {:x} {owner} {size} {} {shown}", kind | entry.mode, entry.mtime);
+        let _ = writeln!(stats, "S {:x} {owner} {size} {} {shown}", kind | entry.mode, entry.mtime.as_second());
     }
     Done::out(stats + &sums + &links)
 }
@@ -275,7 +275,7 @@ mod tests {
         ] {
             let kind = Kind::File(text.into());
             let owner = Owner::both(owner);
-            host.files.lay(&root().join(name), Entry { kind, mode, owner, mtime: 5 });
+            host.files.lay(&root().join(name), Entry { kind, mode, owner, mtime: jiff::Timestamp::constant(5, 0) });
         }
         host.files.link(&root().join("link"), Path::new("a.conf")).unwrap();
         host

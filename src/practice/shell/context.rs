@@ -93,7 +93,7 @@ impl<'a> Cx<'a> {
     }
 
     pub fn files(&mut self) -> Ran<&mut Files> {
-        let now = self.now();
+        let now = self.host().clock.now();
         let files = &mut self.host_mut()?.files;
         files.now = now;
         Ok(files)

@@ -49,7 +49,7 @@ fn make_old(jump_host: &JumpHost, format: u32, edit: impl Fn(&str, &mut Vec<Valu
 fn touch(practice: &Practice, host: &str, path: &str, hours: i64) {
     practice.with(|world| {
         let files = &mut world.hosts.get_mut(&HostName::new(host)).unwrap().files;
-        let mtime = jiff::Timestamp::now().as_second() + hours * 3600;
+        let mtime = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(hours);
         files.lay(Path::new(path), Entry { mtime, ..files.entry(Path::new(path)).unwrap().clone() });
     });
 }

@@ -81,7 +81,7 @@ async fn snapshots_of_an_empty_start_do_not_hide_the_last_good_one_on_a_master()
         outage.desk.host("master01", |host| {
             host.files.put(&path, snapshot.into(), 0o600, Owner::root()).unwrap();
             let mut entry = host.files.entry(&path).unwrap().clone();
-            entry.mtime -= (40 - hour) * 3600;
+            entry.mtime -= jiff::SignedDuration::from_hours(40 - hour);
             host.files.lay(&path, entry);
         });
     }

@@ -113,7 +113,7 @@ pub fn on(world: &World, name: &HostName) -> Vec<Container> {
             started: if pod.start == 0 {
                 log.clone().next().map_or(0, |(at, _)| at / 1000)
             } else {
-                host.started_at(pod.start)
+                host.clock.started_at(pod.start).as_second()
             },
             log: log.map(|(_, line)| line.clone()).collect(),
         });

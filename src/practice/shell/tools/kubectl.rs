@@ -8,6 +8,7 @@ use super::{
     kube_client::Client,
     kubectl_get::{self, Resource, container_of, field, host_of, namespace, select},
 };
+use crate::practice::kube::layout::version_of;
 use crate::practice::{
     ops::Done,
     shell::{
@@ -46,7 +47,12 @@ fn kubectl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     match &words[..] {
         ["version"] => {
             let server = client.get(cx, "/version")?;
-            Ok(lines(["Client", "Server"].map(|side| format!("{side} Version: {}", field(&server, "/gitVersion")))))
+            let server = field(&server, "/gitVersion");
+            let own = cx.host().program("kubectl").and_then(|binary| version_of(&cx.host().files, &binary));
+            Ok(lines([
+                format!("Client Version: {}", own.as_deref().unwrap_or(server)),
+                format!("Server Version: {server}"),
+            ]))
         }
         ["get"] => client.send(cx, "GET", args.required("--raw")?, &Value::Null).map(Done::out),
         ["get", kind, names @ ..] => kubectl_get::get(cx, client, Resource::parse(kind)?, names, args),

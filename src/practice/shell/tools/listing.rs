@@ -71,7 +71,7 @@ fn long_line(name: &str, entry: &Entry, size: &str) -> String {
     let bits =
         "rwxrwxrwx".char_indices().map(|(at, letter)| if entry.mode & (0o400 >> at) == 0 { '-' } else { letter });
     let mode: String = bits.collect();
-    let date = time(entry.mtime, "%b %e %H:%M");
+    let date = time(entry.mtime.as_second(), "%b %e %H:%M");
     format!("{kind}{mode} {links} {} {} {size} {date} {name}{target}", entry.owner.user, entry.owner.group)
 }
 
@@ -92,7 +92,7 @@ fn ls(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
             shown.extend(args.has("-l").then(|| format!("total {}", amount(found.iter().map(on_disk).sum(), args))));
         }
         if args.has("-t") {
-            found.sort_by_key(|one| -one.entry.mtime);
+            found.sort_by_key(|one| std::cmp::Reverse(one.entry.mtime));
         }
         if args.has("-r") {
             found.reverse();

@@ -31,7 +31,7 @@ pub const TOOLS: &[Tool] = &[
 fn ps(cx: &Cx<'_>) -> Done {
     let host = cx.host();
     let line = |user: &str, pid: u32, start: u64, command: String| {
-        let started = time(host.started_at(start), "%H:%M");
+        let started = time(host.clock.started_at(start).as_second(), "%H:%M");
         format!("{user:8} {pid:7}       1  0 {started} ?        00:00:01 {command}")
     };
     let mut all = vec!["UID          PID    PPID  C STIME TTY          TIME CMD".to_owned()];
@@ -63,7 +63,7 @@ fn timedatectl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     match args.operands[..] {
         [] | ["status"] => {
             let now = time(cx.now(), "%a %Y-%m-%d %H:%M:%S UTC");
-            let is_right = cx.host().clock_ms == 0;
+            let is_right = cx.host().clock.error.is_zero();
             let facts = [
                 ("Local time", now.as_str()),
                 ("Universal time", &now),
@@ -74,7 +74,7 @@ fn timedatectl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
             Ok(lines(facts.map(|(label, value)| format!("{label:>25}: {value}"))))
         }
         ["set-ntp", "true" | "on" | "yes" | "1"] => {
-            cx.host_mut()?.clock_ms = 0;
+            cx.host_mut()?.clock.error = jiff::SignedDuration::ZERO;
             Ok(Done::default())
         }
         _ => Err(usage()),
@@ -85,7 +85,7 @@ fn chronyc(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     if args.operands != ["makestep"] {
         return Err(usage());
     }
-    cx.host_mut()?.clock_ms = 0;
+    cx.host_mut()?.clock.error = jiff::SignedDuration::ZERO;
     Ok(lines(["200 OK"]))
 }
 
@@ -107,7 +107,7 @@ fn dmesg(cx: &Cx<'_>) -> Done {
     let mut all =
         vec!["[    1.482113] EXT4-fs (vda1): mounted filesystem with ordered data mode. Quota mode: none.".to_owned()];
     if cx.host().files.read_only {
-        all.push(format!("[{}.000000] EXT4-fs (vda1): Remounting filesystem read-only", cx.host().ticks() / 100));
+        all.push(format!("[{}.000000] EXT4-fs (vda1): Remounting filesystem read-only", cx.host().clock.ticks() / 100));
     }
     lines(all)
 }

@@ -141,7 +141,7 @@ fn status(host: &Host, name: &str, args: &Args<'_>) -> Ran {
     let drop_ins = drop_ins.iter().filter_map(|path| path.rsplit_once('/'));
     all.extend(drop_ins.map(|(dir, file)| format!("    Drop-In: {dir}\n             └─{file}")));
     let last_line = host.journals.get(name).and_then(|journal| journal.lines.back()).map(|(at, _)| at / 1000);
-    let changed = if unit.is_active() { Some(host.started_at(unit.start)) } else { last_line };
+    let changed = if unit.is_active() { Some(host.clock.started_at(unit.start).as_second()) } else { last_line };
     let since = changed.map(|at| {
         let ago = age(host.epoch_ms() / 1000 - at).replace('m', "min").replace('d', " days");
         format!(" since {}; {ago} ago", time(at, "%a %Y-%m-%d %H:%M:%S UTC"))
