@@ -110,10 +110,19 @@ impl Leaders {
     /// Tells for each program whether it has a leader. Only a Lease that is not recent is watched, so a healthy cluster
     /// costs no time.
     pub async fn judge(&self, api: &KubeLook, cluster: &Cluster, observed: &Observed) -> BTreeMap<Program, bool> {
+        self.watch(api, |lease| self.is_recent(lease, cluster, observed)).await
+    }
+
+    /// The programs that do not renew their Lease now. After a restart, a recent renewal can be that of the old process.
+    pub async fn not_renewing(&self, api: &KubeLook) -> Vec<Program> {
+        self.watch(api, |_| false).await.into_iter().filter(|(_, is_led)| !is_led).map(|(program, _)| program).collect()
+    }
+
+    async fn watch(&self, api: &KubeLook, is_trusted: impl Fn(&Lease) -> bool + Send) -> BTreeMap<Program, bool> {
         let mut watch = Watch::default();
         let mut is_led = BTreeMap::new();
         for (program, lease) in &self.leases {
-            is_led.insert(*program, watch.has_changed(lease) || self.is_recent(lease, cluster, observed));
+            is_led.insert(*program, watch.has_changed(lease) || is_trusted(lease));
         }
         let began = Instant::now();
         while is_led.values().any(|is_led| !is_led) && began.elapsed() < WATCH {

@@ -65,7 +65,9 @@ enum Round {
         is_impatient: bool,
     },
     /// The check has found no problem.
-    Done,
+    Done {
+        follows_changes: bool,
+    },
 }
 
 impl Decision for Round {
@@ -99,12 +101,17 @@ impl Decision for Round {
                 steps.list.retain(|step| *step.about() != certs::verify::ABOUT);
             }
             &Self::Wait { is_impatient } => {
-                steps.phase(VERIFY).on_cluster(verify::Verify { outcome: Outcome::default(), is_impatient });
+                steps.phase(VERIFY).on_cluster(verify::Verify {
+                    outcome: Outcome::default(),
+                    is_impatient,
+                    awaits_leaders: false.into(),
+                });
             }
-            Self::Done => {
+            &Self::Done { follows_changes } => {
                 steps.phase(VERIFY).on_cluster(verify::Verify {
                     outcome: Arc::new(tr!("the check found that the cluster works").into()),
                     is_impatient: false,
+                    awaits_leaders: follows_changes.into(),
                 });
             }
         }
@@ -230,8 +237,9 @@ impl Repair {
             }
             (_, None) if left.is_empty() => {
                 block_on(checked, &[]);
-                let conclusion = (!self.completed.is_empty()).then(|| tr!("the repair is complete"));
-                return Examination { conclusion, ..Round::Done.into() };
+                let follows_changes = !self.completed.is_empty();
+                let conclusion = follows_changes.then(|| tr!("the repair is complete"));
+                return Examination { conclusion, ..Round::Done { follows_changes }.into() };
             }
             (_, None) => {
                 block_on(checked, &left);

@@ -12,6 +12,7 @@ use banister::{
 };
 
 use super::restore::outage::{Kill, MASTERS, Outage, Told, from, overwriting};
+use crate::support::sample::sample;
 
 const PKI: &str = "/etc/kubernetes/pki";
 
@@ -45,8 +46,8 @@ fn write(outage: &Outage, host: &str, path: &str, text: String) {
 fn let_processes_age(outage: &Outage) {
     for host in MASTERS {
         outage.desk.host(host, |host| {
-            host.clock_ms += 4_000;
-            host.files.now = host.epoch_ms() / 1000;
+            host.clock.advance(4);
+            host.files.now = host.clock.now();
         });
     }
 }
@@ -256,7 +257,7 @@ async fn a_master_of_another_cluster_gets_no_keys() {
 
 #[tokio::test(start_paused = true)]
 async fn a_member_without_data_rejoins_and_nothing_is_restored() {
-    for layout in ["kubeadm", "etcd-3.4"] {
+    for layout in sample(["kubeadm", "etcd-3.4"]) {
         let mut outage = cluster(layout);
         let id = outage.desk.members().await.cluster_id;
         outage.strike(&["master02"], |host| Fault::DataLost { host });
@@ -299,4 +300,13 @@ async fn a_certificate_whose_ca_has_no_key_comes_from_a_master_with_the_same_key
     write(&outage, "master02", &path, String::new());
     repair(&mut outage).await.ends(Outcome::Done);
     assert_eq!(read(&outage, "master02", &path), read(&outage, "master01", &path));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_does_not_succeed_while_the_scheduler_has_no_leader() {
+    let mut outage = cluster("kubeadm");
+    delete(&outage, "master01", &format!("{PKI}/sa.pub"));
+    outage.desk.practice.with(|world| world.kube.without_leader.insert("kube-scheduler".into()));
+    let told = repair(&mut outage).await;
+    assert!(told.ends(Outcome::Failed).text.contains("kube-scheduler has not renewed its Lease"), "{}", told.text);
 }

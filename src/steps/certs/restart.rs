@@ -310,7 +310,7 @@ fn restart_pods(pods: Vec<Holding>, plan: &mut Plan) {
 }
 
 /// The Leases of the controller-manager and the scheduler, if these ran before, or only the outage has stopped them.
-fn leaders(cx: &Ctx) -> Option<LeasesRenewed> {
+pub(in crate::steps) fn leaders(cx: &Ctx) -> Option<LeasesRenewed> {
     let elects = |c: &Component| c.flag("leader-elect") != Some("false") && (c.is_running() || is_outage(cx));
     let must_lead = |program: &Program| {
         let able =

@@ -1,8 +1,15 @@
 //! Gives components time to recover, and states the result of the last check.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use crate::{
-    actions::recovery::{AwaitRecovery, Outcome},
-    steps::prelude::*,
+    actions::{
+        conditions::{LeasesRenewed, SETTLES, not_renewed},
+        recovery::{AwaitRecovery, Outcome},
+    },
+    inspect::leases::Leaders,
+    remote::kube::KubeLook,
+    steps::{certs::restart::leaders, prelude::*},
 };
 
 pub const ABOUT: About = About::new("repair.verify", Risk::ReadOnly, EtcdNeed::NotNeeded);
@@ -12,24 +19,40 @@ pub struct Verify {
     pub outcome: Outcome,
     /// See [`AwaitRecovery::is_impatient`].
     pub is_impatient: bool,
+    /// Whether the scheduler and the controller-manager have yet to show that they lead. A check gives new processes
+    /// time for their election, so it proves nothing about those that a repair has just started.
+    pub awaits_leaders: AtomicBool,
 }
 
 impl StepOn<Cluster> for Verify {
     const ABOUT: &'static About = &ABOUT;
-    type State = ();
+    /// The Leases that are not being renewed.
+    type State = Option<LeasesRenewed>;
 
-    async fn read(&self, _: &Ctx, _: &Cluster) -> Result<()> {
-        Ok(())
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
+        let Some(mut wanted) = leaders(cx).filter(|_| self.awaits_leaders.load(Ordering::Relaxed)) else {
+            return Ok(None);
+        };
+        let api = KubeLook::open(&cx.remote, &wanted.api).await?;
+        let late = Leaders::read(&api).await.not_renewing(&api).await;
+        wanted.names.retain(|name| late.iter().any(|program| program.name() == name));
+        self.awaits_leaders.store(!wanted.names.is_empty(), Ordering::Relaxed);
+        Ok((!wanted.names.is_empty()).then_some(wanted))
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, (): &()) -> Probe {
-        self.outcome
-            .get()
-            .cloned()
-            .map_or_else(|| Probe::Todo(tr!("some components have not recovered yet")), Probe::Done)
+    fn probe(&self, _: &Ctx, _: &Cluster, late: &Self::State) -> Probe {
+        match (late, self.outcome.get()) {
+            (Some(late), _) => Probe::Todo(join(late.names.iter().map(|name| not_renewed(name)))),
+            (None, Some(outcome)) => Probe::Done(outcome.clone()),
+            (None, None) => Probe::Todo(tr!("some components have not recovered yet")),
+        }
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, (): (), plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, late: Self::State, plan: &mut Plan) -> Result<()> {
+        if let Some(late) = late {
+            plan.wait(late, SETTLES);
+            return Ok(());
+        }
         plan.add(AwaitRecovery {
             cluster: cx.cluster.clone(),
             is_impatient: self.is_impatient,
