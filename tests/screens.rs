@@ -1,6 +1,6 @@
 //! Prints the scenes of the tests as a terminal shows them, or opens one to try its keys.
 //!
-//! `cargo run --profile test --example screens -- 80x24 [SCENE…]` prints; `-- --walk SCENE` reads keys, but starts nothing. F12 panics
+//! `cargo run --example screens -- 80x24 [SCENE…]` prints; `-- --walk SCENE` reads keys, but starts nothing. F12 panics
 //! here and F11 on another thread, to test that the terminal is restored. `NO_COLOR` and the locale apply. `--
 //! --pictures` updates the pictures in the docs.
 

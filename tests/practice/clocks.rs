@@ -12,6 +12,7 @@ use banister::{
 
 use super::restore::outage::{Outage, newest};
 use crate::support::harness::TestCluster;
+use crate::support::sample::sample;
 
 const HOUR: i64 = 3600;
 const DAY: i64 = 24 * HOUR;
@@ -22,7 +23,7 @@ fn skew(desk: &TestCluster, hosts: &str, seconds: i64) {
     println!("the clocks of {hosts:?} are {seconds} s ahead");
     desk.practice.with(|world| {
         for host in world.hosts.values_mut().filter(|host| host.name.as_str().starts_with(hosts)) {
-            host.clock_ms = seconds * 1000;
+            host.clock.error = jiff::SignedDuration::from_secs(seconds);
         }
     });
 }
@@ -126,7 +127,7 @@ async fn only_a_running_kubelet_counts_as_renewing_its_lease() {
 
 #[tokio::test(start_paused = true)]
 async fn a_renewal_verifies_although_clocks_differ() {
-    for (hosts, seconds) in [("node", -20), ("master01", -420), ("master01", 420), ("", -420), ("", 420)] {
+    for (hosts, seconds) in sample([("node", -20), ("master01", -420), ("master01", 420), ("", -420), ("", 420)]) {
         let mut outage = cluster("etcd-3.4");
         skew(&outage.desk, hosts, seconds);
         outage.run_all(Renew::ALL).await.ends(Outcome::Done);

@@ -28,6 +28,7 @@ use tokio::sync::Notify;
 
 use super::{renew_limits::plan_of, restore::outage::Outage};
 use crate::support::harness::{Ran, SPEED, TestCluster};
+use crate::support::sample::sample;
 
 const CORRUPT: i32 = 2;
 
@@ -102,7 +103,7 @@ async fn assert_blocked(desk: &TestCluster, reason: &str) {
 
 #[tokio::test(start_paused = true)]
 async fn a_full_etcd_is_repaired_with_the_leader_last_and_only_once() {
-    for scenario in ["full-etcd", "etcd-3.3", "etcd-3.4", "kubekey"] {
+    for scenario in sample(["full-etcd", "etcd-3.3", "etcd-3.4", "kubekey"]) {
         let desk = TestCluster::new(scenario);
         etcd(&desk.practice, |etcd| etcd.fill(DEFAULT_QUOTA));
         let leader = desk.members().await.leader();

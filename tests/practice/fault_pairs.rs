@@ -28,6 +28,7 @@ enum Trouble {
     StoppedKubelet,
     LostData,
 }
+use crate::support::sample::quick_or_full;
 use Trouble::{
     CasExpired, CasExpiring, CertificatesExpired, CertificatesExpiring, DatabaseFull, DeadMaster, LostData,
     StoppedKubelet,
@@ -144,7 +145,7 @@ async fn follow_advice(outage: &mut Outage) -> Result<(), String> {
 /// Tries one trouble with each later one.
 async fn assert_pairs_end(first: Trouble) {
     let mut failures = Vec::new();
-    for second in ALL.into_iter().skip_while(|other| *other != first).skip(1) {
+    for second in ALL.into_iter().skip_while(|other| *other != first).skip(1).step_by(quick_or_full(2, 1)) {
         if [(CertificatesExpired, CertificatesExpiring), (CasExpired, CasExpiring)].contains(&(first, second)) {
             continue;
         }

@@ -25,6 +25,7 @@ use banister::{
 };
 
 use super::remove;
+use crate::support::sample::sample;
 use crate::support::{
     harness::{RENEWAL_DATE, SPEED, TestCluster},
     questions::assert_all_fit,
@@ -203,7 +204,7 @@ async fn three_hand_built_masters_become_five_with_five_questions() {
 
 #[tokio::test(start_paused = true)]
 async fn three_masters_of_kubeadm_become_five_with_five_questions() {
-    for name in ["kubeadm", "production"] {
+    for name in sample(["kubeadm", "production"]) {
         assert_eq!(apply(Pace::Quick, &with_fifth_master(healthy(name))).await.questions.len(), 5, "{name}");
     }
 }

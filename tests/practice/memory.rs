@@ -16,6 +16,7 @@ fn size(pid: u32, field: &str) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "release tier"]
 fn a_run_with_a_thousand_workers_fits_into_200_mb() {
     let home = tempfile::tempdir().unwrap();
     let args = [

@@ -16,6 +16,7 @@ use super::{
     matrix::in_still_time,
 };
 use crate::support::harness::{Ran, SPEED, TestCluster};
+use crate::support::sample::sample;
 
 const APISERVER: &str = "/etc/kubernetes/manifests/kube-apiserver.yaml";
 const ENCRYPTION: &str = "/etc/kubernetes/enc/enc.yaml";
@@ -269,7 +270,7 @@ fn the_check_names_the_master_that_differs_and_other_encryption_blocks_only_an_a
 
 #[test]
 fn no_scenario_has_masters_that_differ_but_an_edit_is_found_without_kubeadm_too() {
-    for name in ["kubeadm", "kubespray", "kubekey", "kubeasz", "etcd-3.4"] {
+    for name in sample(["kubeadm", "kubespray", "kubekey", "kubeasz", "etcd-3.4"]) {
         in_still_time(async {
             let desk = TestCluster::new(name);
             for code in [Code::MastersDiffer, Code::KubeadmPodDiffers, Code::MasterLacks] {

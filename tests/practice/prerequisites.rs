@@ -17,6 +17,7 @@ use super::{
     parity::{add, lay_on_all, mount, read},
 };
 use crate::support::harness::{SPEED, TestCluster, unchanged};
+use crate::support::sample::sample;
 
 const NEW: &str = "master04";
 const AUDIT: &str = "/var/log/audit-k8s";
@@ -113,7 +114,7 @@ async fn finding(desk: &TestCluster, code: Code) -> Option<Finding> {
 
 #[tokio::test(start_paused = true)]
 async fn inputs_beside_a_log_arrive_with_their_owners_and_names_and_leave_with_the_undo() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let desk = with_audit(layout).await;
         chown(&desk, POLICY, "auditor", "security");
         chown(&desk, AUDIT, "root", "logs");
@@ -166,13 +167,13 @@ async fn an_input_is_copied_if_it_is_mounted_by_itself_or_lies_among_the_manifes
 
 #[tokio::test(start_paused = true)]
 async fn a_missing_input_stops_the_run_before_the_quorum_changes_or_the_control_plane_starts() {
-    for (layout, step, voters) in [
+    for (layout, step, voters) in sample([
         ("kubeadm", "kubeadm.etcd", 3),
         ("kubespray", "etcd.promote", 3),
         ("etcd-3.4", "etcd.join", 3),
         ("kubespray", "kubeadm.kubelet", 4),
         ("kubeasz", "kube.start", 4),
-    ] {
+    ]) {
         let desk = with_audit(layout).await;
         let prepared = desk.prepare(Masters, desk.look().await).await;
         let at = prepared.steps.iter().position(|next| next.about().kind == step).unwrap();

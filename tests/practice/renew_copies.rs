@@ -6,6 +6,7 @@ use banister::engine::Phase;
 
 use super::renew_limits::{assert_done, client, kubeadm_ca, plan_of, put, text};
 use crate::support::harness::{RENEWAL_DATE, TestCluster};
+use crate::support::sample::sample;
 
 const COPIED: &str = "/etc/kubernetes/pki/member-kubekey1.pem";
 const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
@@ -24,7 +25,7 @@ async fn copies(desk: &TestCluster) -> BTreeMap<String, BTreeSet<String>> {
 
 #[tokio::test(start_paused = true)]
 async fn each_certificate_is_signed_once_for_all_its_files() {
-    for scenario in ["kubespray", "kubeasz", "external-etcd"] {
+    for scenario in sample(["kubespray", "kubeasz", "external-etcd"]) {
         let desk = TestCluster::unchanged(scenario);
         let before = copies(&desk).await;
         assert_done(&desk.renew(None).await);

@@ -11,6 +11,7 @@ use super::{
     renew_limits::{assert_done, client, kubeadm_ca, put, text},
 };
 use crate::support::harness::{RENEWAL_DATE, TestCluster};
+use crate::support::sample::sample;
 
 const MASTERS: [&str; 3] = ["master01", "master02", "master03"];
 const ADMIN_CONF: &str = "/etc/kubernetes/admin.conf";
@@ -29,7 +30,7 @@ async fn assert_renews_and_names(desk: &TestCluster, fault: &str) {
 
 #[test]
 fn a_missing_admin_conf_is_named_after_all_restarts() {
-    for scenario in ["kubeadm", "all-expired"] {
+    for scenario in sample(["kubeadm", "all-expired"]) {
         for hosts in [&MASTERS[..1], &MASTERS] {
             in_still_time(async {
                 let desk = TestCluster::unchanged(scenario);

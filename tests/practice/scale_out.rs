@@ -20,6 +20,7 @@ use tonic::transport::{Endpoint, Uri};
 use tower::service_fn;
 
 use crate::support::harness::{SPEED, TestCluster, differences};
+use crate::support::sample::sample;
 
 const FIVE: Voters = Voters { total: 5, healthy: 5, learners: 0 };
 
@@ -106,7 +107,7 @@ async fn three_become_five_with_json_journals() {
 /// etcd's `--name` need not be the host's, and is written into every list as etcd has it.
 #[tokio::test(start_paused = true)]
 async fn members_keep_their_own_names_in_every_list() {
-    for name in ["etcd-3.4", "etcd-3.3"] {
+    for name in sample(["etcd-3.4", "etcd-3.3"]) {
         let mut scenario = Scenario::find(name).unwrap();
         for (host, member) in [("master01", "etcd-a"), ("master02", "infra1"), ("master03", "default")] {
             scenario.hosts.entry(host.to_owned()).or_default().member = Some(member.to_owned());
@@ -159,7 +160,7 @@ async fn members_with_dns_names_in_their_urls_keep_them() {
 
 #[tokio::test(start_paused = true)]
 async fn taken_back_everything_is_as_it_was() {
-    for scenario in ["etcd-3.4", "etcd-3.3"] {
+    for scenario in sample(["etcd-3.4", "etcd-3.3"]) {
         let desk = TestCluster::new(scenario);
         let before = desk.state();
         assert_eq!(desk.add().await.outcome, Outcome::Done);

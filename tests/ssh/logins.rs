@@ -305,7 +305,7 @@ async fn a_bastion_is_checked_the_same_way_and_shared() {
 
 /// A real sshd can often open only 1024 files.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "501 logins at once need an idle machine; tests/lab/run --all-faults"]
+#[ignore = "release tier: 501 logins at once need an idle machine"]
 async fn at_most_500_hosts_share_a_login_on_their_bastion() {
     let mut desk = TestCluster::new();
     let bastion = Host::start(desk.character()).await;

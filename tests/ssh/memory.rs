@@ -19,7 +19,7 @@ async fn in_at_most(megabytes: u64, test: &str, work: impl Future<Output = ()>) 
         return;
     }
     let mut command = Command::new(std::env::current_exe().unwrap());
-    let out = command.args([test, "--exact", "--nocapture"]).env(MEASURED, "1").output().unwrap();
+    let out = command.args([test, "--exact", "--include-ignored", "--nocapture"]).env(MEASURED, "1").output().unwrap();
     let said = String::from_utf8_lossy(&out.stdout);
     assert!(out.status.success(), "{said}{}", String::from_utf8_lossy(&out.stderr));
     let peak = said.lines().find_map(|l| l.split_once("VmHWM:")?.1.split_whitespace().next()?.parse::<u64>().ok());
@@ -47,6 +47,7 @@ async fn a_large_snapshot_is_fetched_in_pieces() {
 
 /// Both directories are compared at the same time.
 #[tokio::test]
+#[ignore = "release tier"]
 async fn two_directories_with_100_000_files_each_are_compared() {
     in_at_most(300, "ssh::memory::two_directories_with_100_000_files_each_are_compared", async {
         let (desk, _host, m1, remote) = one_host(|_| {}).await;

@@ -7,4 +7,5 @@ pub mod live;
 pub mod look;
 pub mod pictures;
 pub mod questions;
+pub mod sample;
 pub mod terminal;

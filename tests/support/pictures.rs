@@ -1,6 +1,6 @@
 //! Pictures of the screen for the docs, made from the same scenes as the snapshots.
 //!
-//! `cargo run --profile test --example screens -- --pictures` updates them. A test fails if they are outdated.
+//! `cargo run --example screens -- --pictures` updates them. A test fails if they are outdated.
 
 use std::{collections::BTreeMap, fmt::Write as _, path::PathBuf};
 

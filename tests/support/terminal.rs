@@ -43,7 +43,7 @@ pub fn banister() -> PathBuf {
 /// The example that walks in scenes: the one that panics on demand. `cargo test` builds it beside the program.
 pub fn walker() -> PathBuf {
     let path = banister().with_file_name("examples").join("screens");
-    assert!(path.exists(), "{} is missing: cargo build --profile test --example screens", path.display());
+    assert!(path.exists(), "{} is missing: cargo build --example screens", path.display());
     path
 }
 

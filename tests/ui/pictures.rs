@@ -10,7 +10,7 @@ fn the_pictures_in_the_docs_are_what_is_drawn() {
         let there = std::fs::read_to_string(&path).unwrap_or_default();
         assert!(
             there == drawn,
-            "{name} is not what is drawn now: cargo run --profile test --example screens -- --pictures, then look at it"
+            "{name} is not what is drawn now: cargo run --example screens -- --pictures, then look at it"
         );
         assert!(pages.contains(&format!("pictures/{name}")), "no page shows {name}");
     }

@@ -15,6 +15,7 @@ use super::{
     backup::save,
     restore::outage::{Kill, Outage, from},
 };
+use crate::support::sample::sample;
 
 const NOWHERE: [&str; 0] = [];
 
@@ -205,12 +206,12 @@ stories!(
 
 #[tokio::test(start_paused = true)]
 async fn each_scenario_makes_its_change() {
-    for (name, new, voters) in [
+    for (name, new, voters) in sample([
         ("kubespray", "master04", 3),
         ("kubeasz", "master04", 3),
         ("kubekey", "master05", 5),
         ("external-etcd", "etcd04", 3),
-    ] {
+    ]) {
         let mut outage = Outage::of(&Scenario::find(name).unwrap());
         outage.has_referee = false;
         outage.finish(Masters).await;

@@ -11,6 +11,7 @@ use banister::{
 
 use super::{Stage, in_still_time, of_etcd, strike::Scribe, walked};
 use crate::support::harness::{TestCluster, differences};
+use crate::support::sample::quick_or_full;
 
 const DOWN: &str = "master03";
 const SECOND: &str = "master02";
@@ -61,7 +62,7 @@ async fn with_members_down(stage: &Stage, down: &[&str]) -> Result<bool, String>
 
 #[test]
 fn every_step_is_refused_while_a_member_is_down_and_none_can_be_spared() {
-    for (scenario, all_phases) in [("etcd-3.4", true), ("etcd-3.3", false)] {
+    for (scenario, all_phases) in [("etcd-3.4", true), ("etcd-3.3", false)].into_iter().take(quick_or_full(1, 2)) {
         let stages = walked(scenario);
         let mut refused = 0;
         let mut wrong = Vec::new();
@@ -131,13 +132,13 @@ fn an_undo_waits_until_the_member_that_is_down_is_repaired() {
     });
 }
 
-/// A run from another jump host without a run log, after every tenth step: it finds the finished work and has the same
+/// A run from another jump host without a run log, after some of the steps: it finds the finished work and has the same
 /// result. In the matrix, the second run after every step also comes from another jump host.
 #[test]
 fn a_run_from_another_jump_host_goes_on_from_what_it_sees() {
     let stages = walked("etcd-3.4");
     let end = &stages.last().unwrap().after;
-    for stage in stages.iter().step_by(10) {
+    for stage in stages.iter().step_by(quick_or_full(25, 10)) {
         in_still_time(async {
             let desk = stage.desk();
             let ran = desk.add_through(Phase::WORKERS).await;

@@ -11,7 +11,7 @@
 //! machine.
 //!
 //! `cargo test` runs a fixed sample: every fault at some operations, and each at other ones.
-//! For all cases, use `cargo test --test main -- --ignored every_case`. `BANISTER_MATRIX=WORD,WORD` selects
+//! For all cases, use `tests/lab/run --on-request every_case`. `BANISTER_MATRIX=WORD,WORD` selects
 //! the cases with one of these words in their name.
 
 mod cases;
@@ -39,6 +39,7 @@ use banister::{
 };
 
 use crate::support::harness::{SPEED, TestCluster};
+use crate::support::sample::quick_or_full;
 use strike::{Scribe, Strike};
 
 /// A step of the undisturbed walk.
@@ -127,7 +128,7 @@ fn walked(scenario: &str) -> &'static [Stage] {
     once.get_or_init(|| in_still_time(walk(scenario)))
 }
 
-/// One of this number of cases is in the sample.
+/// One of this number of cases is in the sample of the release tier.
 const SAMPLE: usize = 120;
 
 /// The cases of a scenario, or every so manieth of them, on all processors; what went wrong, a paragraph a case.
@@ -142,12 +143,16 @@ fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage)
     for (first, strike) in strikes.iter().enumerate() {
         let of_stage = |s| (0..strike.times(s)).map(move |at| (s, *strike, at));
         let all: Vec<_> = stages.iter().filter(|s| of(s)).flat_map(of_stage).collect();
-        // Two of each fault at least, if it can strike so often.
+        // A sample has each fault at least twice, if it can strike so often; `cargo test` has it once.
+        let most = if each > 1 { quick_or_full(1, usize::MAX) } else { usize::MAX };
         let each = each.min(all.len() / 2).max(1);
-        cases.extend(all.into_iter().skip(first % each).step_by(each));
+        let chosen: Vec<_> = all.into_iter().skip(first % each).step_by(each).collect();
+        let from = if most < chosen.len() { first % chosen.len() } else { 0 };
+        cases.extend(chosen.into_iter().skip(from).take(most));
     }
     // Of several words one has to be in it.
     cases.retain(|case| only.as_ref().is_none_or(|o| o.split(',').any(|word| name(case).contains(word))));
+    assert!(!cases.is_empty() || only.is_some(), "{scenario} has no case");
     let next = AtomicUsize::new(0);
     let wrong = Mutex::new(Vec::new());
     let seen = Mutex::new(BTreeSet::new());
@@ -196,7 +201,7 @@ fn whatever_happens_at_whichever_operation_the_next_run_ends_as_an_undisturbed_o
 }
 
 #[test]
-#[ignore = "half an hour: every fault at every operation"]
+#[ignore = "on request: every fault at every operation"]
 fn every_case() {
     cases_of("etcd-3.4", Strike::ALL, 1, |_| true);
 }
@@ -223,7 +228,7 @@ fn without_learners_too() {
 }
 
 #[test]
-#[ignore = "minutes: every fault at every operation"]
+#[ignore = "on request: every fault at every operation"]
 fn every_case_without_learners() {
     cases_of("etcd-3.3", &WITHOUT_LEARNERS, 1, of_etcd);
 }

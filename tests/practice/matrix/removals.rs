@@ -3,6 +3,7 @@
 use banister::practice::Scenario;
 
 use super::{Stage, cases_of, strike::Strike};
+use crate::support::sample::sample;
 
 const SCENARIOS: [&str; 3] = ["dead-master", "dead-first", "living-first"];
 
@@ -21,7 +22,7 @@ fn is_tested(stage: &Stage) -> bool {
 
 #[test]
 fn a_replacement_ends_as_an_undisturbed_one() {
-    for scenario in SCENARIOS {
+    for scenario in sample(SCENARIOS) {
         cases_of(
             scenario,
             &[Strike::KilledDuring, Strike::CutAndUndone, Strike::OtherMemberStopped],
@@ -37,19 +38,19 @@ fn a_new_master_is_not_blocked_by_lists_that_are_shortened_halfway() {
 }
 
 #[test]
-#[ignore = "minutes: every fault at every operation"]
+#[ignore = "on request: every fault at every operation"]
 fn every_case_with_kubeadm() {
     cases_of(SCENARIOS[0], Strike::ALL, 1, is_tested);
 }
 
 #[test]
-#[ignore = "minutes: every fault at every operation"]
+#[ignore = "on request: every fault at every operation"]
 fn every_case_of_a_dead_master() {
     cases_of(SCENARIOS[1], Strike::ALL, 1, is_tested);
 }
 
 #[test]
-#[ignore = "minutes: every fault at every operation"]
+#[ignore = "on request: every fault at every operation"]
 fn every_case_of_a_living_master() {
     cases_of(SCENARIOS[2], Strike::ALL, 1, is_tested);
 }

@@ -9,6 +9,7 @@ use banister::{
 
 use super::{cases_of, in_still_time, strike::Strike, walked};
 use crate::support::harness::{SPEED, TestCluster, differences};
+use crate::support::sample::quick_or_full;
 
 /// Existing and new masters, and etcd's version.
 const SHAPES: [&str; 4] = ["1+1 3.3.25", "1+2 3.4.23", "2+2 3.4.23", "4+1 3.3.25"];
@@ -39,15 +40,20 @@ pub fn scenario(name: &str) -> Scenario {
 
 const STRIKES: [Strike; 4] = [Strike::KilledDuring, Strike::KilledFinishedAndTakenBack, Strike::Cut, Strike::Rebooted];
 
+/// The tests of `cargo test` share one shape, because each needs a run without faults to compare with.
+fn quick_shapes() -> Vec<&'static str> {
+    quick_or_full(&SHAPES[..1], &SHAPES).to_vec()
+}
+
 #[test]
 fn a_cluster_of_any_size_ends_as_an_undisturbed_one_whatever_happens() {
-    for (shape, strike) in SHAPES.into_iter().zip(STRIKES) {
+    for (shape, strike) in quick_shapes().into_iter().zip(STRIKES) {
         cases_of(shape, &[strike], usize::MAX, |_| true);
     }
 }
 
 #[test]
-#[ignore = "minutes: every fault at every operation"]
+#[ignore = "on request: every fault at every operation"]
 fn every_case_of_any_size() {
     for shape in SHAPES {
         cases_of(shape, &STRIKES, 1, |_| true);
@@ -56,7 +62,7 @@ fn every_case_of_any_size() {
 
 #[test]
 fn a_cluster_of_any_size_is_as_before_once_its_new_masters_are_taken_back() {
-    for shape in SHAPES {
+    for shape in quick_shapes() {
         let end = &walked(shape).last().unwrap().after;
         in_still_time(async {
             let desk = TestCluster::of(&scenario(shape), SPEED);

@@ -9,10 +9,11 @@ use banister::{
 };
 
 use super::outage::{LAYOUTS, MASTERS, Outage, from, newest, overwriting};
+use crate::support::sample::sample;
 
 #[tokio::test(start_paused = true)]
 async fn an_etcd_that_has_quorum_or_can_get_it_stays() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let mut outage = Outage::new(layout);
         let file = outage.save_here(&outage.snapshot());
         outage.strike(&["master03"], |host| Fault::HostDown { host });

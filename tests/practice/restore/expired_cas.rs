@@ -12,6 +12,7 @@ use super::{
     referee,
 };
 use crate::practice::others;
+use crate::support::sample::sample;
 
 /// Its certificates expire within a year.
 fn cluster(layout: &str) -> Outage {
@@ -46,7 +47,7 @@ async fn assert_repaired(mut outage: Outage, voters: usize) {
 
 #[tokio::test(start_paused = true)]
 async fn the_last_master_is_repaired() {
-    for layout in ["kubeadm", "etcd-3.4", "kubeasz"] {
+    for layout in sample(["kubeadm", "etcd-3.4", "kubeasz"]) {
         Box::pin(assert_repaired(expired_without_quorum(layout), 1)).await;
     }
 }

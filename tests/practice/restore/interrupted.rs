@@ -12,6 +12,7 @@ use super::{
     outage::{Kill, LAYOUTS, Outage, from, newest, overwriting, until},
     referee,
 };
+use crate::support::sample::sample;
 use crate::{practice::guard::jump_host::everything, support::harness::differences};
 
 /// The files and processes, without the copies that a restore makes.
@@ -59,7 +60,7 @@ async fn fail_at_the_api(outage: &mut Outage) {
 
 #[tokio::test(start_paused = true)]
 async fn an_apiserver_that_was_never_ready_allows_the_return_to_the_previous_data() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let mut outage = Outage::new(layout);
         outage.lose_two();
         let before = state(&outage);
@@ -161,7 +162,7 @@ macro_rules! killed {
             }
 
             #[tokio::test(start_paused = true)]
-            #[ignore = "long: a kill after each operation"]
+            #[ignore = "on request: a kill after each operation"]
             async fn after_each_operation() {
                 super::kill_across_the_run($layout, 1).await;
             }

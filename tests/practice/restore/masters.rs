@@ -12,6 +12,7 @@ use banister::{
 use serde_json::json;
 
 use super::outage::{Kill, Outage, from, overwriting, until};
+use crate::support::sample::sample;
 use crate::{practice::backup::save, support::harness::unchanged};
 
 /// The first one is kubeadm with the address of master01 as its endpoint, and the last one is hand-built.
@@ -118,7 +119,7 @@ fn roles(outage: &Outage) -> BTreeMap<String, String> {
 
 #[tokio::test(start_paused = true)]
 async fn a_replacement_survives_the_restore_of_an_earlier_backup() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let mut story = Story::after_backup(layout).await;
         story.replace_first().await;
         story.tidy_file();
@@ -132,7 +133,7 @@ async fn a_replacement_survives_the_restore_of_an_earlier_backup() {
 
 #[tokio::test(start_paused = true)]
 async fn a_new_master_has_its_role_before_the_scheduler_starts_and_another_machine_finishes() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let mut story = Story::after_backup(layout).await;
         story.replace_first().await;
         let current = story.mentions();
@@ -159,7 +160,7 @@ async fn a_new_master_has_its_role_before_the_scheduler_starts_and_another_machi
 
 #[tokio::test(start_paused = true)]
 async fn an_addition_survives_the_restore_of_an_earlier_backup() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let mut story = Story::after_backup(layout).await;
         story.list_new();
         story.apply().await;
@@ -172,7 +173,7 @@ async fn an_addition_survives_the_restore_of_an_earlier_backup() {
 
 #[tokio::test(start_paused = true)]
 async fn a_removal_survives_the_restore_of_an_earlier_backup() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let mut story = Story::after_backup(layout).await;
         story.lose_first().await;
         story.apply().await;

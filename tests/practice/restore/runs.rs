@@ -11,10 +11,11 @@ use banister::{
 };
 
 use super::outage::{LAYOUTS, MASTERS, Outage, from, newest, overwriting};
+use crate::support::sample::sample;
 
 #[tokio::test(start_paused = true)]
 async fn the_survivor_of_three_keeps_all_objects_and_old_members_join_again() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let mut outage = Outage::new(layout);
         outage.write_map("before");
         outage.lose_two();
@@ -46,7 +47,7 @@ async fn a_stopped_survivor_has_only_the_writes_that_it_received() {
 
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_brings_back_all_masters_after_their_data_is_destroyed() {
-    for layout in LAYOUTS {
+    for layout in sample(LAYOUTS) {
         let mut outage = Outage::new(layout);
         outage.write_map("saved");
         let file = outage.save_here(&outage.snapshot());
@@ -61,7 +62,7 @@ async fn a_snapshot_brings_back_all_masters_after_their_data_is_destroyed() {
 
 #[tokio::test(start_paused = true)]
 async fn empty_hosts_take_the_places_of_the_lost_masters() {
-    for layout in &LAYOUTS[..2] {
+    for layout in sample(&LAYOUTS[..2]) {
         let mut outage = Outage::with_empty_hosts(layout, 2);
         outage.lose_two();
         let next = outage.finish(newest()).await.then.unwrap();
@@ -107,7 +108,7 @@ async fn a_second_restore_raises_the_revision_although_the_data_of_the_first_is_
 
 #[tokio::test(start_paused = true)]
 async fn each_question_fits_the_smallest_terminal() {
-    for layout in ["kubeadm", "etcd-3.3"] {
+    for layout in sample(["kubeadm", "etcd-3.3"]) {
         let mut outage = Outage::new(layout);
         outage.style = Style::Prompts(Pace::Quick);
         outage.lose_two();

@@ -5,8 +5,7 @@
 //! its data. No command may leave a certificate beside another key, and exit code 0 means that nothing is worse.
 //! The last restorable backup is never deleted, and a valid command on a healthy cluster is never blocked.
 //!
-//! `cargo test` plays the first seeds. For 5,000, use
-//! `cargo test --release --test main -- --ignored --nocapture many_stories`.
+//! `cargo test` plays the first seeds. `tests/lab/run --on-request many_stories` plays 5,000.
 //! `tests/README.md` lists the environment variables that select other stories.
 
 mod advice;
@@ -34,14 +33,15 @@ use std::{
     time::Instant,
 };
 
+use crate::support::sample::{quick_or_full, sample};
 use command::Ending;
 use events::{Event, Verb};
 use play::{Played, play};
 
 const VERBS: [&str; 7] = ["apply", "backup", "defrag", "renew", "restore", "transition", "undo"];
 
-/// Number of stories in `cargo test`, and with all faults.
-const SAMPLE: usize = 16;
+/// Number of stories in the release tier, and on request.
+const SAMPLE: usize = 100;
 const MANY: usize = 5000;
 
 /// If there are no more stories than this, all are printed.
@@ -181,7 +181,7 @@ fn play_seeds(usual_count: usize) {
     let failures = failures(&all);
     assert!(failures.is_empty(), "to play one again, set BANISTER_STORIES_SEEDS:\n{failures}");
     // Stories in which the cluster is always broken would prove little.
-    for (verb, tally) in tallies.iter().filter(|_| count >= SAMPLE) {
+    for (verb, tally) in tallies.iter().filter(|_| count >= 16) {
         assert!(*verb == "backup" || 5 * tally.changed >= tally.total(), "{verb} changes something too rarely");
         assert!(["defrag", "undo"].contains(verb) || tally.valid > 0, "no {verb} had to be accepted");
     }
@@ -189,7 +189,7 @@ fn play_seeds(usual_count: usize) {
 
 #[test]
 fn no_story_harms_a_cluster() {
-    play_seeds(SAMPLE);
+    play_seeds(quick_or_full(4, SAMPLE));
 }
 
 /// An add stops after its etcd phase. The next one has a further master, and is killed while it re-issues the first one's
@@ -296,7 +296,7 @@ fn a_restore_does_not_wait_for_kubelets_that_know_only_lost_masters() {
 }
 
 fn assert_harmless(seeds: &[u64]) {
-    for seed in seeds {
+    for seed in sample(seeds) {
         let played = play(&generate::story(*seed));
         assert!(played.wrong.is_none(), "{played}");
     }
@@ -320,7 +320,7 @@ fn a_worker_that_was_left_out_of_a_scale_out_catches_up() {
 /// The removal has already taken a master out of the proxies, and the cluster file now keeps that master.
 #[test]
 fn a_master_can_be_added_after_an_abandoned_removal() {
-    for (seed, addition) in [(930, 2), (6049, 7)] {
+    for (seed, addition) in sample([(930, 2), (6049, 7)]) {
         let played = play(&generate::story(seed));
         let told = &played.commands[&addition];
         assert!(played.wrong.is_none() && told.ended.ending == Ending::Done && told.has_changed, "{played}");
@@ -374,7 +374,7 @@ fn a_backup_finds_etcdctl_in_a_pod_without_a_manifest() {
 /// In the first story, a master has joined after the backup. In the second, a removed master has started again.
 #[test]
 fn a_restore_finishes_beside_a_master_that_neither_the_cluster_file_nor_the_data_lists() {
-    for seed in [2116, 4419] {
+    for seed in sample([2116, 4419]) {
         let played = play(&generate::story(seed));
         assert!(played.wrong.is_none() && played.has_restored(), "{played}");
     }
@@ -386,7 +386,7 @@ fn an_expired_leftover_of_a_join_does_not_block_the_cluster_file() {
 }
 
 #[test]
-#[ignore = "long: 5,000 stories"]
+#[ignore = "on request: 5,000 stories"]
 fn many_stories() {
     play_seeds(MANY);
 }

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, net::IpAddr, sync::Arc, time::Duration};
 use banister::{engine::event::Outcome, practice::Scenario, procedures::Repair};
 
 use super::{Outage, assert_survives_a_reboot, cluster, cluster_of, finish_despite_crashes, referee, scenario};
+use crate::support::sample::sample;
 
 /// Gives the first masters the addresses with these last numbers.
 fn move_masters(outage: &mut Outage, numbers: &[u8]) {
@@ -21,7 +22,7 @@ fn member_ids(outage: &Outage) -> BTreeSet<u64> {
 
 #[tokio::test(start_paused = true)]
 async fn all_masters_keep_their_data_despite_crashes() {
-    for layout in ["kubeadm", "etcd-3.4"] {
+    for layout in sample(["kubeadm", "etcd-3.4"]) {
         let mut outage = cluster(layout);
         let ids = member_ids(&outage);
         outage.write_map("prices");

@@ -7,6 +7,7 @@ use banister::{
 };
 
 use super::{CA, MASTERS, assert_survives_a_reboot, certs, cluster, cluster_of, finish_despite_crashes, scenario};
+use crate::support::sample::sample;
 
 #[tokio::test(start_paused = true)]
 async fn all_copies_get_the_later_expiry_despite_crashes() {
@@ -27,7 +28,7 @@ async fn all_copies_get_the_later_expiry_despite_crashes() {
 
 #[tokio::test(start_paused = true)]
 async fn a_repair_extends_expired_cas() {
-    for layout in ["kubeadm", "kubeasz"] {
+    for layout in sample(["kubeadm", "kubeasz"]) {
         let mut outage = cluster_of(&Scenario { cas_last: Some(390), ..scenario(layout) });
         outage.run_all(Repair::default()).await.ends(Outcome::Done);
         let findings = Box::pin(outage.session().check()).await.observed.findings.clone();

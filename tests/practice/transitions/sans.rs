@@ -8,6 +8,7 @@ use banister::{
 };
 
 use super::{Outage, cluster, finish_despite_crashes};
+use crate::support::sample::sample;
 
 const NAME: &str = "k8s.example.com";
 
@@ -30,7 +31,7 @@ fn serving(outage: &Outage) -> usize {
 
 #[tokio::test(start_paused = true)]
 async fn a_name_is_added_and_removed_without_a_restart() {
-    for layout in ["kubeadm", "etcd-3.4", "kubespray", "kubeasz"] {
+    for layout in sample(["kubeadm", "etcd-3.4", "kubespray", "kubeasz"]) {
         let mut outage = cluster(layout);
         let processes = outage.processes();
         outage.run_all(add(NAME)).await.ends(Outcome::Done);
