@@ -11,7 +11,7 @@ const RENEW: [&str; 5] = ["renew", "--all", "--no-tui", "--auto-approve", "disru
 const FRONT_PROXY_SERIAL: &str = "openssl x509 -noout -serial -in /etc/kubernetes/pki/front-proxy-client.crt";
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn work_after_a_new_master_and_a_renewal() {
     let lab = Lab::fresh(&["--kubeadm", "--addons", "--masters", "1", "--bare", "1", "--workers", "1"]);
     let new = &lab.new_masters[0];

@@ -71,7 +71,7 @@ fn assert_works(lab: &Lab, host: &str, node: &str) {
 }
 
 #[test]
-#[ignore = "long: a cluster of its own"]
+#[ignore = "release tier"]
 fn all_masters_are_gone_and_a_new_host_takes_the_virtual_ip() {
     let lab = Lab::fresh(&["--kubeadm", "--production", "--masters", "2", "--bare", "1", "--workers", "1"]);
     let operator = masters::operator(&lab);
@@ -112,7 +112,7 @@ fn all_masters_are_gone_and_a_new_host_takes_the_virtual_ip() {
 }
 
 #[test]
-#[ignore = "long: a cluster of its own"]
+#[ignore = "on request"]
 fn the_only_master_is_gone_and_a_new_host_takes_its_address() {
     let lab = Lab::fresh(&["--kubeadm", "--endpoint-address", "--masters", "1", "--bare", "1", "--workers", "1"]);
     let operator = masters::operator(&lab);

@@ -1,18 +1,15 @@
-//! The bar to beat: the runbook's own commands as a script, in the same lab under the same writer.
+//! The figures of a scale-out, for the table that `tests/lab/run` prints.
 
 use std::{
     io::Write,
     time::{Duration, Instant},
 };
 
-use super::{
-    hosts::{Lab, say},
-    writer::{Writer, Written},
-};
+use super::{hosts::say, writer::Written};
 
 /// Duration of a scale-out, and the longest wait of its writer.
 pub struct Figures {
-    pub total: Duration,
+    total: Duration,
     /// Over all phases.
     stall: Duration,
     /// During the etcd phase. Later, five control planes start on the few cores of one machine.
@@ -37,19 +34,4 @@ impl Figures {
             writeln!(file, "{line}").expect("the report");
         }
     }
-}
-
-/// Runs the whole written runbook as a script on a new lab, and measures its time.
-pub fn runbook(lab: &Lab) -> Figures {
-    lab.lab(["tarball"]);
-    let writer = Writer::start(lab);
-    let mut said = lab.lab(["runbook-etcd"]);
-    let etcd_added = Instant::now();
-    said += &lab.lab(["runbook-kube"]);
-    let written = writer.end();
-    written.assert_on_each(lab, &lab.all_masters());
-    let totals: Vec<u64> =
-        said.lines().filter_map(|l| l.strip_prefix("runbook: ")?.split_once("total_ms=")?.1.parse().ok()).collect();
-    assert_eq!(totals.len(), 2, "the script's own figures:\n{said}");
-    Figures::of(Duration::from_millis(totals.iter().sum()), &written, Some(etcd_added))
 }

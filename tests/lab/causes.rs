@@ -22,7 +22,7 @@ systemctl restart kubelet";
 const RESET: &str = "kubeadm reset --force --skip-phases remove-etcd-member && rm -rf /var/lib/etcd/*";
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn each_fault_is_one_finding_with_its_log_line() {
     let lab = Lab::fresh(&["--kubeadm", "--masters", "3", "--bare", "0", "--workers", "1"]);
     let operator = masters::operator(&lab);

@@ -60,7 +60,7 @@ pub fn repairs_a_full_etcd(lab: &Lab, desk: &Desk) {
 }
 
 #[test]
-#[ignore = "another version; tests/lab/run --all-faults runs it"]
+#[ignore = "on request"]
 fn with_etcd_3_4() {
     repairs_a_full_etcd(&Lab::fresh(&["--etcd", "3.4.23", "--bare", "0", "--workers", "0"]), &Desk::new());
 }
@@ -72,13 +72,13 @@ fn on_kubeadm(version: &str) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults runs it"]
+#[ignore = "release tier"]
 fn with_kubeadm() {
     on_kubeadm("1.36");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults runs it"]
+#[ignore = "on request"]
 fn with_etcd_3_7() {
     on_kubeadm("1.37");
 }

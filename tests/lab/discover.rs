@@ -243,7 +243,7 @@ systemctl enable --now etcd
 "#;
 
 #[test]
-#[ignore = "another layout; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn a_single_master_and_then_etcd_elsewhere() {
     let lab = Lab::single_master();
     let operator = Operator::of(&lab);

@@ -124,13 +124,13 @@ fn both_ways(version: &str) {
 }
 
 #[test]
-#[ignore = "its own cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn both_ways_out_work_where_the_kubelets_of_masters_use_the_endpoint() {
     both_ways("1.24");
 }
 
 #[test]
-#[ignore = "its own cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn both_ways_out_work_where_they_use_their_own_apiserver() {
     both_ways("1.36");
 }
@@ -152,7 +152,7 @@ fn move_ssh_to_another_network(lab: &Lab, operator: &Operator) -> String {
 }
 
 #[test]
-#[ignore = "its own cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn each_master_can_have_its_own_port_and_ssh_another_network() {
     let lab = Lab::fresh(&["--kubeadm", "--endpoint-address", "--bare", "0", "--workers", "1"]);
     let other = &lab.masters[2];

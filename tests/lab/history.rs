@@ -79,7 +79,7 @@ fn test_a_restore(lab: &Lab, operator: &Operator) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn the_good_backup_is_kept_and_chosen() {
     let lab = Lab::fresh(&["--kubeadm", "--masters", "1", "--bare", "2", "--workers", "0"]);
     let operator = masters::operator(&lab);

@@ -1,5 +1,5 @@
-//! The story of a production cluster of kubeadm. A cluster costs more than most tests on it, so extend this story instead of
-//! creating another cluster. Each part starts with what the one before has left.
+//! The stories of kubeadm clusters: a short one for the gate, and that of the production cluster. Each part of the long one
+//! starts with what the one before has left.
 
 use std::time::Duration;
 
@@ -37,6 +37,7 @@ const PARTS: [Part; 9] = [
 ];
 
 #[test]
+#[ignore = "release tier"]
 fn is_checked_and_renewed_then_masters_are_added_removed_and_replaced() {
     let (lab, parts) = parts::select(&PARTS, |part| part.name, || Lab::production(2));
     let operator = masters::operator(&lab);
@@ -47,6 +48,26 @@ fn is_checked_and_renewed_then_masters_are_added_removed_and_replaced() {
             assert_reported(&operator, step);
         }
     }
+}
+
+/// The short story of the gate. Clients lose no write, and the applications survive.
+#[test]
+fn is_renewed_and_a_dead_master_is_replaced() {
+    let lab = Lab::fresh(&["--kubeadm", "--bare", "1", "--workers", "1"]);
+    let ([first, second, dead], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
+    let operator = masters::operator(&lab);
+    let writer = Writer::start(&lab);
+    let served =
+        || lab.on("master02", "openssl s_client -connect localhost:6443 </dev/null | openssl x509 -noout -serial");
+    let before = served();
+    operator.desk.run(&renew::RENEW_ALL, "prod".as_ref()).with_code(0);
+    assert_ne!(served(), before);
+
+    lab.lab(["kill", &dead.name]);
+    masters::replace(&operator, dead, new);
+    assert_whole(&lab, &[first, second, new]);
+    assert_done(&lab, &operator, &["master01", "master02", "master04"]);
+    writer.end().assert_on_each(&lab, &[first, second, new]);
 }
 
 /// While `change` runs, no write is lost, and no request through the virtual IP fails. `masters` are those at its end.

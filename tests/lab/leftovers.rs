@@ -9,7 +9,7 @@ use super::{
 };
 
 #[test]
-#[ignore = "9 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn a_master_that_has_rejoined_under_another_name_is_renewed_and_removed() {
     let lab = Lab::production(1);
     let operator = operator(&lab);
@@ -36,7 +36,7 @@ fn a_master_that_has_rejoined_under_another_name_is_renewed_and_removed() {
 }
 
 #[test]
-#[ignore = "3 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn the_only_master_is_maintained_although_the_cluster_file_removes_it() {
     let lab = Lab::fresh(&["--kubeadm", "--masters", "1", "--bare", "1", "--workers", "0"]);
     let operator = operator(&lab);

@@ -1,5 +1,5 @@
 //! Tests with the real program on real hosts. They need root on Debian, and fail without the lab. `tests/lab/run` runs
-//! them; its sections are the modules here.
+//! them. A test without `#[ignore]` belongs to the gate; the reason of any other names its tier.
 
 #![cfg(test)]
 
@@ -8,6 +8,7 @@ mod applications;
 mod backup;
 mod banister;
 mod bar;
+mod batches;
 #[path = "../support/binary.rs"]
 mod binary;
 mod causes;
@@ -23,7 +24,6 @@ mod identity;
 mod installers;
 mod kubeadm;
 mod kubernetes;
-mod large;
 mod leftovers;
 mod masters;
 mod matrix;
@@ -36,7 +36,6 @@ mod renew;
 mod restore;
 mod results;
 mod rpm;
-mod speed;
 mod ssh;
 mod terminal;
 mod troubled;

@@ -1,4 +1,4 @@
-//! Adding, replacing and removing masters.
+//! Masters are added, replaced and removed on kubeadm and hand-built clusters, also with `kill -9` at random moments.
 
 use std::{
     collections::BTreeMap,
@@ -181,7 +181,7 @@ fn replace_hand_built(crashes: bool) -> (Lab, Operator, BTreeMap<String, String>
 }
 
 #[test]
-#[ignore = "15 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn a_hand_built_replacement_ends_the_same_despite_crashes_and_a_living_master_leaves_unnoticed() {
     let (_, _, crashed) = replace_hand_built(true);
     let (lab, operator, undisturbed) = replace_hand_built(false);
@@ -212,7 +212,7 @@ $k patch deployment moved -p '{"spec": {"replicas": 1, "template": {"spec": {"ho
   "tolerations": [{"key": "node-role.kubernetes.io/master", "operator": "Exists"}]}}}}'"#;
 
 #[test]
-#[ignore = "8 minutes; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn one_run_replaces_a_dead_master_at_its_address_and_a_living_one() {
     let lab = Lab::kubernetes(3, 2, 2);
     let ([first, living, staying], [empty, new]) = (&lab.masters[..], &lab.new_masters[..]) else {
@@ -252,7 +252,7 @@ fn one_run_replaces_a_dead_master_at_its_address_and_a_living_one() {
 }
 
 #[test]
-#[ignore = "10 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth() {
     let lab = Lab::fresh(&["--kubeadm", "--masters", "3", "--bare", "3", "--workers", "1"]);
     let operator = operator(&lab);
@@ -294,7 +294,7 @@ fn three_masters_of_kubeadm_become_five_despite_crashes_and_kubeadm_adds_a_sixth
 }
 
 #[test]
-#[ignore = "3 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn a_master_of_kubeadm_gets_the_old_name_and_address() {
     let lab = Lab::production(1);
     let operator = operator(&lab);
@@ -309,7 +309,7 @@ fn a_master_of_kubeadm_gets_the_old_name_and_address() {
 }
 
 #[test]
-#[ignore = "7 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
     let lab = Lab::production(1);
     let ([dead, living, staying], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
@@ -349,7 +349,7 @@ fn the_first_master_is_replaced_and_then_a_living_one_leaves() {
 }
 
 #[test]
-#[ignore = "7 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn one_master_without_an_endpoint_becomes_three_despite_crashes_and_one_again() {
     let lab = Lab::fresh(&["--kubeadm", "--no-endpoint", "--bare", "2", "--workers", "1"]);
     let operator = operator(&lab);

@@ -109,7 +109,7 @@ impl Site {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn kubeadm_copies_a_policy_beside_the_audit_log() {
     let site = Site::up("--kubeadm", "0");
     site.enable_audit(AUDIT_IN_POD);
@@ -118,7 +118,7 @@ fn kubeadm_copies_a_policy_beside_the_audit_log() {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn kubespray_gets_the_same_runtime_images_and_owners() {
     let site = Site::up("--kubespray", "0");
     let Site { lab, new, .. } = &site;
@@ -139,7 +139,7 @@ fn kubespray_gets_the_same_runtime_images_and_owners() {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn kubeasz_gets_the_name_of_its_registry_and_lists_kernel_settings() {
     let site = Site::up("--kubeasz", "1");
     let Site { lab, operator, file, .. } = &site;

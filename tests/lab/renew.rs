@@ -1,4 +1,4 @@
-//! Renewing certificates on real clusters.
+//! Certificates are renewed while they are valid, which is then undone, and after they have expired and all hosts have rebooted.
 
 use std::time::Duration;
 
@@ -139,7 +139,7 @@ pub fn after_expiry_and_a_reboot(lab: &Lab) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn production_after_expiry_and_a_reboot() {
     let lab = Lab::production(0);
     after_expiry_and_a_reboot(&lab);
@@ -147,7 +147,7 @@ fn production_after_expiry_and_a_reboot() {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn hand_built_after_expiry_and_a_crash_of_banister() {
     let lab = Lab::kubernetes(3, 0, 1);
     let operator = Operator::of(&lab);
@@ -168,14 +168,14 @@ fn hand_built_after_expiry_and_a_crash_of_banister() {
 }
 
 #[test]
-#[ignore = "repeats a test on the other cluster; tests/lab/run --all-faults runs it"]
+#[ignore = "release tier"]
 fn hand_built_while_valid() {
     let lab = Lab::kubernetes(3, 0, 1);
     while_valid_and_undone(&lab, &format!("root@{}", lab.masters[0].address));
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn production_while_valid() {
     let lab = Lab::production(0);
     while_valid_and_undone(&lab, &format!("ops@{}:2222", lab.masters[0].address));

@@ -23,7 +23,7 @@ END
 echo 'Defaults env_file=/etc/environment' >/etc/sudoers.d/environment";
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn each_fault_is_named_without_a_futile_wait() {
     let lab = Lab::fresh(&["--kubeadm", "--masters", "1", "--bare", "0", "--workers", "0"]);
     lab.on(MASTER, CLUTTER);
@@ -36,7 +36,7 @@ fn each_fault_is_named_without_a_futile_wait() {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn the_only_master_is_repaired_without_the_api_and_without_its_log() {
     let lab = Lab::fresh(&["--kubeadm", "--masters", "1", "--bare", "0", "--workers", "0"]);
     let operator = masters::operator(&lab);

@@ -36,7 +36,7 @@ fn assert_masters(lab: &Lab, operator: &Operator, masters: &[&Host]) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn masters_change_with_containerd_units_and_dns_names() {
     let lab = Lab::fresh(&["--units", "--bare", "1", "--workers", "6"]);
     let ([first, second, third], new) = (<&[_; 3]>::try_from(&lab.masters[..]).expect("three"), &lab.new_masters[0]);
@@ -64,7 +64,7 @@ fn masters_change_with_containerd_units_and_dns_names() {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn an_added_master_is_undone_and_certificates_are_renewed() {
     let lab = Lab::fresh(&["--units", "--masters", "2", "--bare", "1", "--workers", "2"]);
     let ([first, second], new) = (<&[_; 2]>::try_from(&lab.masters[..]).expect("two"), &lab.new_masters[0]);

@@ -15,7 +15,7 @@ const KINDS_OF_KEYS: &str =
     sed -n 's/.*Public Key Algorithm: //p' | sort -u";
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn is_renewed_without_its_dead_master_which_is_then_replaced() {
     let lab = Lab::fresh(&["--kubeadm", "--unusual", "--bare", "1", "--workers", "0"]);
     let ([first, second, dead], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };

@@ -82,43 +82,43 @@ fn assert_is_like_the_first(lab: &Lab, host: &str) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn kubeadm_1_24() {
     story("1.24");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn kubeadm_1_20() {
     story("1.20");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn kubeadm_1_29() {
     story("1.29");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn kubeadm_1_33() {
     story("1.33");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn kubeadm_1_34() {
     story("1.34");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn kubeadm_1_36() {
     story("1.36");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn kubeadm_1_37() {
     story("1.37");
 }

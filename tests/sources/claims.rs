@@ -1,11 +1,10 @@
-//! The README says "real hosts" only where a lab test has passed from start to end on the code of the release.
+//! The README says "real hosts" only where a lab test has passed in the release tier of the last release.
 
 use regex::Regex;
 
-use super::docs::read;
+use super::docs::{code, read};
 
 const REAL_HOSTS: &str = "real hosts";
-const EARLIER_BUILD: &str = "earlier build";
 
 /// A lab test that shows some actions on the cluster in one row of the table.
 struct Proof {
@@ -82,34 +81,13 @@ fn table<'p>(page: &'p str, heading: &str) -> Vec<Vec<&'p str>> {
     rows.map(|row| row.trim_matches('|').split('|').map(str::trim).collect()).collect()
 }
 
-/// The commit of the release's code, which the README names.
-struct Release<'p> {
-    commit: &'p str,
-    date: &'p str,
-}
-
-impl<'p> Release<'p> {
-    fn named_in(readme: &'p str) -> Self {
-        let pattern = Regex::new(r"commit\s([0-9a-f]{8})\sof\s([0-9-]{10})").unwrap();
-        let (_, [commit, date]) = pattern.captures(readme).expect("the README names the tested commit").extract();
-        Self { commit, date }
-    }
-
-    /// Whether a line of the record justifies a cell. A later run counts too, because it replaces the release's line.
-    fn proves(&self, line: &str, test: &str, cell: &str) -> bool {
-        let [name, "passed", commit, date] = line.split_whitespace().collect::<Vec<_>>()[..] else { return false };
-        name == test && (cell == EARLIER_BUILD || commit == self.commit || date > self.date)
-    }
-}
-
 /// The cells that claim more than a record shows.
-fn unproven(table: &[Vec<&str>], record: &str, release: &Release<'_>) -> Vec<String> {
+fn unproven(table: &[Vec<&str>], record: &str) -> Vec<String> {
     let mut found = Vec::new();
     for row in table {
-        for (action, cell) in
-            table[0].iter().zip(row).filter(|(_, cell)| cell.contains(REAL_HOSTS) || cell.contains(EARLIER_BUILD))
-        {
-            let has_passed = |proof: &&Proof| record.lines().any(|line| release.proves(line, proof.test, cell));
+        for (action, _) in table[0].iter().zip(row).filter(|(_, cell)| cell.contains(REAL_HOSTS)) {
+            let has_passed =
+                |proof: &&Proof| record.lines().any(|line| line.split_whitespace().take(2).eq([proof.test, "passed"]));
             let proofs: Vec<_> =
                 PROOFS.iter().filter(|proof| row[0].contains(proof.row) && proof.actions.contains(action)).collect();
             if proofs.is_empty() || !proofs.iter().all(has_passed) {
@@ -127,20 +105,29 @@ fn every_claim_of_real_hosts_has_a_recorded_pass() {
     for proof in PROOFS {
         assert_eq!(table.iter().filter(|row| row[0].contains(proof.row)).count(), 1, "rows with {:?}", proof.row);
     }
-    let cells = unproven(&table, &read("tests/lab/record.txt"), &Release::named_in(&readme));
-    assert!(cells.is_empty(), "run their tests with tests/lab/run --only, or weaken these cells: {cells:#?}");
+    let cells = unproven(&table, &read("tests/lab/record.txt"));
+    assert!(cells.is_empty(), "run their tests with tests/lab/run --release, or weaken these cells: {cells:#?}");
 }
 
 #[test]
 fn a_cell_claims_no_more_than_its_run_shows() {
-    let table = [vec!["cluster", "add", "renew"], vec!["kubeasz", REAL_HOSTS, EARLIER_BUILD], vec!["k3s", REAL_HOSTS]];
-    let release = Release::named_in("commit 36ba000f of 2026-12-27");
-    let after = |run: &str| unproven(&table, &format!("installers::stories::all_of_kubeasz  {run}"), &release);
-    assert_eq!(after("passed  36ba000f  2026-12-27"), ["k3s: add"]);
-    assert_eq!(after("passed  bbbbbbbb  2026-12-28"), ["k3s: add"]);
-    assert_eq!(after("passed  aaaaaaaa  2026-12-27"), ["kubeasz: add", "k3s: add"]);
-    for run in ["FAILED  36ba000f  2026-12-27", ""] {
-        assert_eq!(after(run), ["kubeasz: add", "kubeasz: renew", "k3s: add"]);
+    let table = [vec!["cluster", "add"], vec!["kubeasz", REAL_HOSTS], vec!["k3s", REAL_HOSTS]];
+    let after = |run: &str| unproven(&table, &format!("installers::stories::all_of_kubeasz  {run}"));
+    assert_eq!(after("passed  36ba000f  2026-12-27  600 s"), ["k3s: add"]);
+    for run in ["FAILED  36ba000f  2026-12-27  600 s", ""] {
+        assert_eq!(after(run), ["kubeasz: add", "k3s: add"]);
+    }
+}
+
+/// A test with any other reason would run in no tier.
+#[test]
+fn each_ignored_test_names_its_tier() {
+    let reasons = Regex::new(r#"#\[ignore(?: = "([^"]*)")?\]"#).unwrap();
+    let code = code("tests");
+    let attributes = code.lines().filter(|line| !line.trim_start().starts_with("//"));
+    for found in attributes.filter_map(|line| reasons.captures(line)) {
+        let reason = found.get(1).map_or("", |reason| reason.as_str());
+        assert!(reason.starts_with("release tier") || reason.starts_with("on request"), "{}", &found[0]);
     }
 }
 
@@ -149,7 +136,8 @@ fn the_chinese_readme_claims_the_same() {
     let claims = |file: &str, heading: &str, words: &str| -> Vec<bool> {
         table(&read(file), heading).iter().flatten().map(|cell| cell.contains(words)).collect()
     };
-    for (chinese, english) in [("真实主机", REAL_HOSTS), ("较早构建", EARLIER_BUILD)] {
-        assert_eq!(claims("README.zh.md", "## 支持范围", chinese), claims("README.md", "## What works where", english));
-    }
+    assert_eq!(
+        claims("README.zh.md", "## 支持范围", "真实主机"),
+        claims("README.md", "## What works where", REAL_HOSTS)
+    );
 }

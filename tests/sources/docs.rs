@@ -40,7 +40,7 @@ pub(super) fn pages() -> Vec<PathBuf> {
 }
 
 /// The text of all Rust files below a directory.
-fn code(dir: &str) -> String {
+pub fn code(dir: &str) -> String {
     files_ending(&root().join(dir), "rs").iter().map(read).collect()
 }
 

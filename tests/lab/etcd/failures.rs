@@ -42,6 +42,7 @@ const EXISTING: [&str; 3] = ["master01", "master02", "master03"];
 const FOUR: [&str; 4] = ["master01", "master02", "master03", "master04"];
 
 #[test]
+#[ignore = "release tier"]
 fn accidents_stop_the_run_where_it_is_safe_and_it_goes_on_once_they_are_fixed() {
     let lab = Lab::up("3.4.23");
     let file = lab.cluster_file();
@@ -73,7 +74,7 @@ fn accidents_stop_the_run_where_it_is_safe_and_it_goes_on_once_they_are_fixed() 
 
 /// Without learners a member counts from the moment it is added, so that each accident leaves less room.
 #[test]
-#[ignore = "too long for CI; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn accidents_on_the_voter_path_leave_the_cluster_as_it_was() {
     let lab = Lab::up("3.3.25");
     let file = lab.cluster_file();

@@ -48,7 +48,7 @@ fn allow_ssh(lab: &Lab) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults runs it"]
+#[ignore = "on request"]
 fn the_printed_commands_join_a_member() {
     let lab = Lab::up("3.4.23");
     let desk = Desk::new();

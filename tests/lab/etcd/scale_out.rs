@@ -31,7 +31,7 @@ fn adds(etcd: &str) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults runs it"]
+#[ignore = "release tier"]
 fn new_masters_get_the_firewall_of_the_existing_ones() {
     let lab = Lab::up("3.4.23");
     let rules = "for rule in port=2379-2380/tcp port=8472/udp protocol=vrrp; do firewall-offline-cmd --add-$rule; done";
@@ -52,7 +52,7 @@ fn new_masters_get_the_firewall_of_the_existing_ones() {
 }
 
 #[test]
-#[ignore = "too long for CI; tests/lab/run --all-faults runs it"]
+#[ignore = "on request"]
 fn a_stopped_firewalld_stays_off_after_a_reboot() {
     let lab = Lab::up("3.4.23");
     lab.on("master04", "systemctl stop firewalld");
@@ -77,12 +77,13 @@ fn a_stopped_firewalld_stays_off_after_a_reboot() {
 
 /// No learners: the voter path.
 #[test]
-#[ignore = "repeats the end of a test with failures; tests/lab/run --all-faults runs it"]
+#[ignore = "on request"]
 fn etcd_3_3_from_three_to_five() {
     adds("3.3.25");
 }
 
 #[test]
+#[ignore = "release tier"]
 fn etcd_3_5_from_three_to_five() {
     adds("3.5.16");
 }

@@ -1,4 +1,7 @@
 //! The stories and their parts. Open connections hide mistakes, so most stories reboot all hosts after their changes.
+//!
+//! The parts keep their files, run logs and backups in the lab's state directory, so `BANISTER_LAB_PARTS` can run them one at a
+//! time. No part can follow `join`.
 
 use super::{ending, extension, moves, rotation, sans, story::Story};
 use crate::{
@@ -42,19 +45,19 @@ fn tell(layout: &[&str], all: &[Part]) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn rotation_on_kubeadm_with_addons() {
     tell(&["--kubeadm", "--production", "--addons", "--bare", "1"], &[SAN, TRUST, SWITCH, DROP, REBOOT, ADD]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn applications_survive_an_extension_and_a_rotation() {
     tell(&["--kubeadm", "--bare", "0"], &[EXTEND, OVERLAP, DECIDE]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn moves_on_kubeadm() {
     tell(&["--kubeadm", "--endpoint-address", "--bare", "1"], &[SAN, MOVE_BY_ADDRESS, MOVE_ALL, REBOOT, JOIN]);
 }
@@ -65,31 +68,31 @@ fn tell_on_a_single_master(version: &str) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn a_single_kubeadm_master() {
     tell_on_a_single_master("1.36");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn a_single_master_of_1_37() {
     tell_on_a_single_master("1.37");
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn all_on_a_hand_built_cluster() {
     tell(&["--kube", "--late-elections", "--bare", "0"], &[SAN, EXTEND, ROTATE, MOVE, MOVE_ALL, REBOOT]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn sans_and_extension_on_kubespray() {
     tell(&["--kubespray", "--bare", "0"], &[SAN, SAN_REMOVE, EXTEND, REBOOT]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn sans_and_extension_on_kubeasz() {
     tell(&["--kubeasz", "--bare", "0"], &[SAN, SAN_REMOVE, EXTEND, REBOOT]);
 }

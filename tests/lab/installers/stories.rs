@@ -32,49 +32,49 @@ fn story(layout: &[&str], all: &[Part]) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn the_first_master_of_kubespray_is_replaced() {
     story(&["--kubespray", "--bare", "1"], &[CHECK, REPLACE]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn all_of_kubespray() {
     story(&["--kubespray"], &[CHECK, REPLACE, ADD, REMOVE, RENEW, RESTORE]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn all_of_kubeasz() {
     story(&["--kubeasz"], &[CHECK, REPLACE, ADD, REMOVE, RENEW, RESTORE]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn external_etcd_of_kubeadm() {
     story(&["--kubeadm", "--external-etcd"], &[CHECK, REPLACE, MEMBER, ADD, REMOVE, RENEW, BACKUP]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn external_etcd_is_restored() {
     story(&["--kubeadm", "--external-etcd", "--masters", "2", "--bare", "0"], &[RESTORE]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn external_etcd_of_kubespray() {
     story(&["--kubespray", "--external-etcd", "--bare", "1"], &[CHECK, REPLACE, MEMBER, BACKUP]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn backup_replace_and_restore_on_kubespray() {
     story(&["--kubespray", "--bare", "1"], &[BACKUP, REPLACE, EARLIER]);
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn backup_replace_and_restore_on_kubeasz() {
     story(&["--kubeasz", "--bare", "1"], &[BACKUP, REPLACE, EARLIER]);
 }

@@ -1,4 +1,5 @@
-//! The story of a hand-built cluster.
+//! The stories of a hand-built cluster, in which three masters become five. A blocker of a late step must stop the run before it
+//! begins, a second run must have nothing to do, the report must contain no secret, and an undo must restore every setting.
 
 mod outage;
 mod report;
@@ -40,13 +41,12 @@ fn scales_out(lab: &Lab, desk: &Desk) {
 }
 
 #[test]
-#[ignore = "too long for CI; tests/lab/run --all-faults"]
 fn three_masters_become_five_on_the_screens() {
     scales_out(&Lab::kubernetes(3, 2, 2), &Desk::new());
 }
 
-#[ignore = "the version of the written runbook; tests/lab/run --all-faults runs it"]
 #[test]
+#[ignore = "release tier"]
 fn three_masters_become_five_with_etcd_3_2() {
     let lab = Lab::fresh(&["--kube", "--etcd", "3.2.20"]);
     let desk = Desk::new();
@@ -59,8 +59,8 @@ fn three_masters_become_five_with_etcd_3_2() {
     assert_nothing_left_by(&lab, &desk, || desk.add_all(&lab.cluster_file(), "all"));
 }
 
-#[ignore = "30 minutes; tests/lab/run --all-faults runs it"]
 #[test]
+#[ignore = "on request"]
 fn five_masters_lose_two_for_a_while_and_become_three_again() {
     let lab = Lab::kubernetes(3, 2, 4);
     let desk = Desk::new();
@@ -74,8 +74,8 @@ fn five_masters_lose_two_for_a_while_and_become_three_again() {
     discover::finds_settings_in_variables_and_files_named_after_the_host(&lab);
 }
 
-#[ignore = "repeats the scale-out; tests/lab/run --all-faults runs it"]
 #[test]
+#[ignore = "on request"]
 fn after_an_undo_a_scale_out_with_faults_ends_like_the_first() {
     let lab = Lab::kubernetes(3, 2, 2);
     let desk = Desk::new();
@@ -116,7 +116,7 @@ fn is_undone(lab: &Lab, desk: &Desk, writer: Writer, pristine: &BTreeMap<String,
     acknowledged.assert_on_each(lab, &existing);
     assert_eq!(differences(pristine, &settings(lab)), Vec::<String>::new(), "not as before");
     desk.run(&undo, &file).with_code(0).saying("nothing to do");
-    desk.run(&["report"], &file).with_code(0).saying("None: no step was started, or all were rolled back");
+    desk.run(&["report"], &file).with_code(0).saying("`banister undo` has nothing to roll back");
     say("undone: three masters with their old settings");
 }
 

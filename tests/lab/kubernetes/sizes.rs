@@ -1,4 +1,4 @@
-//! Other tests of `tests/lab/run --all-faults`: more numbers of masters.
+//! Scale-outs with other numbers of masters than three and five.
 
 use crate::{
     banister::Desk,
@@ -7,7 +7,7 @@ use crate::{
 };
 
 #[test]
-#[ignore = "10 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn one_becomes_three_and_three_become_six() {
     let lab = Lab::kubernetes(1, 5, 2);
     let desk = Desk::new();

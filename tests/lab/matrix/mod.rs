@@ -1,13 +1,19 @@
 //! The fault matrix on real hosts: one scale-out is interrupted several times, and each time the next run continues. At
 //! the end, everything must be as after a scale-out without faults.
 //!
-//! `tests/lab/run --all-faults` runs [`FIXED`] on etcd, [`KUBERNETES`] on Kubernetes, and one scale-out per
-//! fault, with this fault at every action.
+//! One scale-out of etcd has the faults of [`FIXED`], and one of Kubernetes those of [`KUBERNETES`]. The exhaustive matrices run
+//! one scale-out for each fault, with this fault at every action.
 
 mod shape;
 pub mod strike;
 
-use std::{collections::BTreeMap, sync::OnceLock, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+    time::Duration,
+};
+
+use serde::{Deserialize, Serialize};
 
 use super::{
     banister::{ADD, ADD_ALL, Desk, Ran},
@@ -66,7 +72,7 @@ pub const KUBERNETES: &[(&str, At, Fault)] = &[
 ];
 
 /// Kind of the interrupted scale-out.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ScaleOut {
     /// Chapters 1 and 2, on etcd alone.
     Etcd,
@@ -75,6 +81,7 @@ pub enum ScaleOut {
 }
 
 /// Result of a scale-out without faults, and its actions: step and number.
+#[derive(Serialize, Deserialize)]
 struct Undisturbed {
     shape: BTreeMap<String, String>,
     actions: Vec<(String, usize)>,
@@ -103,24 +110,29 @@ impl ScaleOut {
         }
     }
 
-    /// Runs it once per process.
-    fn undisturbed(self) -> &'static Undisturbed {
-        static ETCD: OnceLock<Undisturbed> = OnceLock::new();
-        static KUBERNETES: OnceLock<Undisturbed> = OnceLock::new();
-        let known = if self == Self::Etcd { &ETCD } else { &KUBERNETES };
-        known.get_or_init(|| {
-            let lab = self.lab();
-            let desk = Desk::new();
-            let ran = self.add(&lab, &desk).with_code(0);
-            let act = |line: &str| {
-                let (step, said) = line.split_once("] ")?.1.split_once(": ")?;
-                let number = said.strip_prefix("action ")?.split_once('/')?.0.parse().ok()?;
-                (!said.contains(" done in ")).then(|| (step.to_owned(), number))
-            };
-            let actions = ran.said.lines().filter_map(act).collect();
-            self.at_rest(&lab);
-            Undisturbed { shape: self.shape(&lab), actions }
-        })
+    /// Each test is a process, so `tests/lab/run` gives them a directory in which they share this result. The addresses in
+    /// it are those of one lab.
+    fn undisturbed(self) -> Undisturbed {
+        let name = format!("{self:?}-{}.json", std::env::var("BANISTER_LAB").unwrap_or_default());
+        let file = std::env::var_os("BANISTER_LAB_SHARED").map(|dir| PathBuf::from(dir).join(name));
+        if let Some(saved) = file.as_ref().and_then(|file| std::fs::read(file).ok()) {
+            say("an earlier test has run the scale-out without faults");
+            return serde_json::from_slice(&saved).expect("the saved result");
+        }
+        let lab = self.lab();
+        let ran = self.add(&lab, &Desk::new()).with_code(0);
+        let act = |line: &str| {
+            let (step, said) = line.split_once("] ")?.1.split_once(": ")?;
+            let number = said.strip_prefix("action ")?.split_once('/')?.0.parse().ok()?;
+            (!said.contains(" done in ")).then(|| (step.to_owned(), number))
+        };
+        self.at_rest(&lab);
+        let result = Undisturbed { shape: self.shape(&lab), actions: ran.said.lines().filter_map(act).collect() };
+        assert!(result.actions.len() > 20, "the actions are not recognized in:\n{}", ran.last());
+        if let Some(file) = file {
+            std::fs::write(file, serde_json::to_vec(&result).expect("JSON")).expect("the shared directory");
+        }
+        result
     }
 
     pub fn shape(self, lab: &Lab) -> BTreeMap<String, String> {
@@ -168,12 +180,13 @@ impl ScaleOut {
         let writer = Writer::start(&lab);
         let hosts = ["master01", "master02", "master03", "master04", "master05"];
         let mut hits = 0;
-        let mut done = "";
+        let mut struck = BTreeSet::new();
+        let mut finished = BTreeSet::new();
         // What is done to etcd is struck at without Kubernetes, in less time.
         let mine = |step: &str| self == Self::Etcd || !step.starts_with("etcd.");
         let actions: Vec<_> = actions.iter().filter(|(step, _)| mine(step)).collect();
         for (step, number) in &actions {
-            if step == done {
+            if finished.contains(step) {
                 continue;
             }
             let named = step.split_once('@').map(|(_, h)| h);
@@ -185,19 +198,24 @@ impl ScaleOut {
             let comes_back = self == Self::Kubernetes && matches!(fault, Rebooted(_));
             let patience = if comes_back { Duration::from_mins(3) } else { Duration::ZERO };
             match interrupt(&lab, &desk, self.command(), (step, at, fault), patience) {
-                Met::Struck => hits += 1,
-                Met::Done => done = step,
+                Met::Struck => {
+                    hits += 1;
+                    struck.insert(step);
+                }
+                Met::Done => drop(finished.insert(step)),
+                // A resumed step has fewer actions than a new one.
                 Met::Passed => {}
             }
         }
-        assert!(hits > 0, "never struck");
-        self.finished(&lab, &desk, writer, shape);
+        let spared: BTreeSet<_> = actions.iter().map(|(step, _)| step).filter(|step| !struck.contains(step)).collect();
+        assert!(spared.is_empty(), "the fault never struck in these steps: {spared:#?}");
+        self.finished(&lab, &desk, writer, &shape);
         say(format!("a fault at {hits} of {} actions", actions.len()));
     }
 }
 
 #[test]
-#[ignore = "too long for CI; tests/lab/run --all-faults"]
+#[ignore = "release tier"]
 fn one_run_with_every_kind_of_fault_ends_as_an_undisturbed_one() {
     let undisturbed = ScaleOut::Etcd.undisturbed();
     let lab = ScaleOut::Etcd.lab();
@@ -226,11 +244,11 @@ macro_rules! everywhere {
         mod all_faults {
             mod etcd {
                 use super::super::*;
-                $(#[test] #[ignore = "hours; tests/lab/run --all-faults"] fn $name() { ScaleOut::Etcd.survives_everywhere($maker) })+
+                $(#[test] #[ignore = "on request"] fn $name() { ScaleOut::Etcd.survives_everywhere($maker) })+
             }
             mod kubernetes {
                 use super::super::*;
-                $(#[test] #[ignore = "hours; tests/lab/run --all-faults"] fn $name() { ScaleOut::Kubernetes.survives_everywhere($maker) })+
+                $(#[test] #[ignore = "on request"] fn $name() { ScaleOut::Kubernetes.survives_everywhere($maker) })+
             }
         }
     };

@@ -1,5 +1,7 @@
 //! The fault harness. It breaks a real cluster without telling banister how, does only what `check` says, and judges the
 //! result with its own tools.
+//!
+//! `BANISTER_AT_36ba000f` can name a build of that release, whose first finding is then scored as well.
 
 mod bench;
 mod runs;

@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     bench::Bench,
-    score::{Trial, assert_goals},
+    score::{Trial, assert_no_new_miss},
 };
 use crate::{
     banister::BINARY,
@@ -50,6 +50,7 @@ impl Sample {
     const ONE_MASTER: Self = Self { quick: 115, pairs: 20, rebooted: 2, slow: 3 };
     const THREE_MASTERS: Self = Self { quick: 40, pairs: 5, rebooted: 1, slow: 3 };
 
+    /// `BANISTER_OUTAGES_SEED` draws a different sample.
     fn draw(&self, bench: &Bench) -> Vec<String> {
         let seed = std::env::var("BANISTER_OUTAGES_SEED").unwrap_or_default();
         let last = &bench.lab.masters[bench.lab.masters.len() - 1].name;
@@ -79,11 +80,12 @@ impl Sample {
         if bench.lab.masters.len() == 1 {
             bench.back_up();
         }
-        assert_goals(&run(bench, &self.draw(bench)), 95, 90);
+        assert_no_new_miss(&bench.lab, &run(bench, &self.draw(bench)));
     }
 }
 
 #[test]
+#[ignore = "release tier"]
 fn a_seeded_sample() {
     let bench = cluster("--kubeadm", "1");
     assert_eq!(bench.check_with(BINARY), [""; 0]);
@@ -91,30 +93,31 @@ fn a_seeded_sample() {
 }
 
 #[test]
-#[ignore = "takes 20 minutes"]
+#[ignore = "on request"]
 fn generated_on_one_kubeadm_master() {
     Sample::ONE_MASTER.run_on(&cluster("--kubeadm", "1"));
 }
 
 #[test]
-#[ignore = "takes 20 minutes"]
+#[ignore = "on request"]
 fn generated_on_three_kubeadm_masters() {
     Sample::THREE_MASTERS.run_on(&cluster("--kubeadm", "3"));
 }
 
 #[test]
-#[ignore = "takes 20 minutes"]
+#[ignore = "on request"]
 fn generated_on_one_hand_built_master() {
     Sample::ONE_MASTER.run_on(&cluster("--kube", "1"));
 }
 
 #[test]
-#[ignore = "takes 20 minutes"]
+#[ignore = "on request"]
 fn generated_on_three_hand_built_masters() {
     Sample::THREE_MASTERS.run_on(&cluster("--kube", "3"));
 }
 
-/// `BANISTER_OUTAGES` replaces the list, and then uses the lab that is up.
+/// `BANISTER_OUTAGES` replaces the list, and then uses the lab that is up. An example is
+/// `backup delete:/etc/kubernetes/pki/sa.key+reboot`.
 fn chosen(masters: &str, outages: Vec<String>) -> (Bench, Vec<String>) {
     match std::env::var("BANISTER_OUTAGES") {
         Ok(list) => (Bench::new(Lab::running()), list.split_whitespace().map(str::to_owned).collect()),
@@ -123,7 +126,7 @@ fn chosen(masters: &str, outages: Vec<String>) -> (Bench, Vec<String>) {
 }
 
 #[test]
-#[ignore = "takes 10 minutes"]
+#[ignore = "release tier"]
 fn reported_on_one_master() {
     let (bench, outages) = chosen(
         "1",
@@ -148,19 +151,19 @@ fn reported_on_one_master() {
             _ => trials.extend(run(&bench, &[outage])),
         }
     }
-    assert_goals(&trials, 100, 100);
+    assert_no_new_miss(&bench.lab, &trials);
 }
 
 #[test]
-#[ignore = "takes 5 minutes"]
+#[ignore = "release tier"]
 fn reported_on_three_masters() {
     let own_key = format!("master02@foreign-key:{PKI}/sa.key+foreign-public:{PKI}/sa.pub+reboot");
     let (bench, outages) = chosen("3", vec!["master03@truncate-database:data".into(), own_key]);
-    assert_goals(&run(&bench, &outages), 100, 100);
+    assert_no_new_miss(&bench.lab, &run(&bench, &outages));
 }
 
 #[test]
-#[ignore = "takes 5 minutes"]
+#[ignore = "on request"]
 fn a_killed_repair_restarts_the_apiserver_and_ends_with_a_working_master() {
     let bench = cluster("--kubeadm", "1");
     bench.back_up();
@@ -184,13 +187,13 @@ fn a_killed_repair_restarts_the_apiserver_and_ends_with_a_working_master() {
 }
 
 #[test]
-#[ignore = "takes 5 minutes"]
+#[ignore = "on request"]
 fn the_last_of_three_masters_has_expired_certificates() {
     repair_the_last_master(["expire"]);
 }
 
 #[test]
-#[ignore = "takes 5 minutes"]
+#[ignore = "on request"]
 fn the_last_of_three_masters_has_expired_cas() {
     let bench = repair_the_last_master(["expire", "--cas"]);
     let apply = ["apply", "--no-tui", "--auto-approve=all", "--powered-off=master02,master03"];

@@ -74,6 +74,7 @@ fn compare(lab: &Lab, practice: &Practice, script: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "release tier"]
 fn the_practice_shell_prints_what_the_real_tools_print() {
     let lab = Lab::without_applications(&["--kubeadm", "--masters", "1", "--bare", "0", "--workers", "0"]);
     lab.on("master01", "cp /proc/$(pgrep -x etcd)/root/usr/local/bin/etcd?tl /usr/local/bin/");

@@ -75,12 +75,13 @@ fn story(version: &str) {
 
 /// Its tools cannot raise the revision.
 #[test]
+#[ignore = "release tier"]
 fn a_stopped_member_of_3_4_is_restored_and_the_old_ones_return() {
     story("3.4.23");
 }
 
 #[test]
-#[ignore = "other clusters; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn the_same_with_3_3_and_3_5() {
     story("3.3.25");
     story("3.5.16");

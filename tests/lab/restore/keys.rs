@@ -106,7 +106,7 @@ fn without_the_key_the_cluster_keeps_working(lab: &Lab, snapshot: &str) {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn a_backup_from_a_nospace_alarm_is_verified_and_restored_after_a_key_rotation() {
     let lab = Lab::fresh(&["--kubeadm", "--no-endpoint", "--bare", "0", "--workers", "0"]);
     let desk = Desk::new();

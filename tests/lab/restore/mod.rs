@@ -1,9 +1,9 @@
 //! `banister restore` on real hosts. Nothing that judges a result uses banister.
 
 mod etcd;
-mod figures;
-mod judge;
+pub mod judge;
 mod keys;
+mod large;
 mod replaced;
 mod stories;
 mod trial;

@@ -59,7 +59,7 @@ fn a_stale_directory_is_refused(lab: &Lab, operator: &Operator, master: &Host, r
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn backup_replace_and_restore_on_kubeadm() {
     let lab = Lab::fresh(&["--kubeadm", "--endpoint-address", "--bare", "1", "--workers", "1"]);
     let operator = masters::operator(&lab);
@@ -103,7 +103,7 @@ fn backup_replace_and_restore_on_kubeadm() {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn the_only_master_is_rebuilt_at_its_address_under_a_new_name() {
     let lab = Lab::fresh(&["--kubeadm", "--endpoint-address", "--masters", "1", "--bare", "1", "--workers", "0"]);
     let operator = masters::operator(&lab);

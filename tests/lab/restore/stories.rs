@@ -1,4 +1,5 @@
-//! Restores of whole clusters.
+//! Restores on kubeadm and hand-built clusters with each version of etcd: one is undone, one follows the loss of all data and is
+//! killed three times, and one follows the loss of two masters, of which one returns.
 
 use super::judge::{BOTH_OFF, Data, RESTORE, assert_a_pod_starts, etcdctl, kubectl, restore, snapshot, wait_for_api};
 use crate::{
@@ -101,7 +102,7 @@ fn story(cluster: &[&str]) {
 macro_rules! stories {
     ($($name:ident: $cluster:expr,)*) => {$(
         #[test]
-        #[ignore = "another cluster; tests/lab/run --all-faults"]
+        #[ignore = "release tier"]
         fn $name() {
             story(&$cluster);
         }

@@ -140,12 +140,13 @@ fn story(version: &str) {
 }
 
 #[test]
+#[ignore = "release tier"]
 fn alarms_users_leases_and_crashes_with_etcd_3_4() {
     story("3.4.23");
 }
 
 #[test]
-#[ignore = "other clusters; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn the_same_with_3_3_and_3_5() {
     story("3.3.25");
     story("3.5.16");

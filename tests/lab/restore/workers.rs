@@ -30,7 +30,7 @@ fn expire_certificate_of_first_worker(lab: &Lab) {
 }
 
 #[test]
-#[ignore = "10 minutes; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn an_expired_and_a_frozen_kubelet_each_have_a_way_forward() {
     let lab = Lab::fresh(&["--kubeadm", "--endpoint-address", "--masters", "1", "--bare", "0", "--workers", "2"]);
     let operator = masters::operator(&lab);

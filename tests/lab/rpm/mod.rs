@@ -20,7 +20,7 @@ fn rpm_hosts(layout: &str) -> Lab {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn a_hand_built_master_gets_the_same_packages() {
     let lab = rpm_hosts("--kube");
     let new = &lab.new_masters[0].name;
@@ -49,7 +49,7 @@ fn a_hand_built_master_gets_the_same_packages() {
 }
 
 #[test]
-#[ignore = "another cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn the_printed_command_installs_kubeadm() {
     let lab = rpm_hosts("--kubeadm");
     let new = &lab.new_masters[0].name;

@@ -3,24 +3,14 @@
 use std::time::{Duration, Instant};
 
 use super::ratio::report;
-use crate::{
-    banister::Desk,
-    bar::{self, Figures},
-    hosts::Lab,
-    masters::APPLY,
-    writer::Writer,
-};
+use crate::{banister::Desk, bar::Figures, hosts::Lab, masters::APPLY, writer::Writer};
 
-#[test]
-#[ignore = "a benchmark; tests/lab/run --all-faults"]
-fn three_masters_become_five() {
+pub fn three_masters_become_five() {
     compare(|| Lab::kubernetes(3, 2, 2));
 }
 
 /// In both benchmarks, Docker is stopped on the new hosts. Here, kubelet must also confirm the end of each Calico pod.
-#[test]
-#[ignore = "a benchmark; tests/lab/run --all-faults"]
-fn the_same_with_the_default_grace_period() {
+pub fn the_same_with_the_default_grace_period() {
     compare(|| {
         let lab = Lab::kubernetes(3, 2, 2);
         let patch = r#"{"spec": {"template": {"spec": {"terminationGracePeriodSeconds": 30}}}}"#;
@@ -52,9 +42,25 @@ fn compare(create: fn() -> Lab) {
     drop(lab);
 
     let lab = create();
-    let script = bar::runbook(&lab);
+    let (script, figures) = runbook(&lab);
     lab.check(5);
-    script.report("runbook's script, all chapters");
-    report("without Calico's pods", took.saturating_sub(calico), script.total, 0.5);
-    report("Calico's pods", calico, script.total, 0.2);
+    figures.report("runbook's script, all chapters");
+    report("without Calico's pods", took.saturating_sub(calico), script, 0.5);
+    report("Calico's pods", calico, script, 0.2);
+}
+
+/// Runs the whole written runbook as a script on a new lab, and measures its time.
+fn runbook(lab: &Lab) -> (Duration, Figures) {
+    lab.lab(["tarball"]);
+    let writer = Writer::start(lab);
+    let mut said = lab.lab(["runbook-etcd"]);
+    let etcd_added = Instant::now();
+    said += &lab.lab(["runbook-kube"]);
+    let written = writer.end();
+    written.assert_on_each(lab, &lab.all_masters());
+    let totals: Vec<u64> =
+        said.lines().filter_map(|l| l.strip_prefix("runbook: ")?.split_once("total_ms=")?.1.parse().ok()).collect();
+    assert_eq!(totals.len(), 2, "the script's own figures:\n{said}");
+    let total = Duration::from_millis(totals.iter().sum());
+    (total, Figures::of(total, &written, Some(etcd_added)))
 }

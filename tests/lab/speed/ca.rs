@@ -6,9 +6,7 @@ use crate::{
     masters::{self, APPROVED},
 };
 
-#[test]
-#[ignore = "a benchmark; tests/lab/run --all-faults"]
-fn the_cas_are_extended_and_rotated() {
+pub fn the_cas_are_extended_and_rotated() {
     // The scripts restart all pods.
     let lab = Lab::without_applications(&["--kubeadm", "--bare", "0", "--workers", "1"]);
     let operator = masters::operator(&lab);

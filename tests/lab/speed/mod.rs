@@ -1,8 +1,26 @@
-//! Benchmarks: banister beside the script of an expert, on new clusters. They print their ratios, and fail only if a
-//! cluster is not whole afterwards.
+//! Benchmarks: banister beside the script of an expert, on new clusters. They print figures, and judge no time.
 
+#[path = "../../ssh/acting.rs"]
+mod acting;
 mod add;
+mod ansible;
 mod ca;
+#[path = "../../support/delay.rs"]
+mod delay;
+mod distance;
 mod ratio;
 mod renew;
 mod replace;
+mod restore;
+
+pub const BENCHMARKS: [(&str, fn()); 9] = [
+    ("speed::add::three_masters_become_five", add::three_masters_become_five),
+    ("speed::add::the_same_with_the_default_grace_period", add::the_same_with_the_default_grace_period),
+    ("speed::ansible::a_hundred_hosts_beside_ansible", ansible::a_hundred_hosts_beside_ansible),
+    ("speed::ca::the_cas_are_extended_and_rotated", ca::the_cas_are_extended_and_rotated),
+    ("speed::distance::check_with_a_round_trip_of_100_ms", distance::check_with_a_round_trip_of_100_ms),
+    ("speed::renew::an_expired_cluster_is_renewed", renew::an_expired_cluster_is_renewed),
+    ("speed::renew::a_renewal_is_undone", renew::a_renewal_is_undone),
+    ("speed::replace::a_dead_master_is_replaced", replace::a_dead_master_is_replaced),
+    ("speed::restore::a_restore_beside_a_script", restore::a_restore_beside_a_script),
+];

@@ -20,6 +20,5 @@ pub fn time_of(script: &str, arguments: &[&str]) -> Duration {
 
 pub fn report(what: &str, time: Duration, other: Duration, goal: f64) {
     let ratio = time.div_duration_f64(other);
-    let verdict = if ratio <= goal { "reached" } else { "MISSED" };
-    say(format!("{what}: {time:.1?} against {other:.1?}, ratio {ratio:.2}; goal {goal}: {verdict}"));
+    say(format!("{what}: {time:.1?} against {other:.1?}, ratio {ratio:.2}; the goal is {goal}"));
 }

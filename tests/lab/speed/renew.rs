@@ -9,9 +9,7 @@ use crate::{
 
 const CLUSTER: [&str; 5] = ["--kubeadm", "--bare", "0", "--workers", "1"];
 
-#[test]
-#[ignore = "a benchmark; tests/lab/run --all-faults"]
-fn an_expired_cluster_is_renewed() {
+pub fn an_expired_cluster_is_renewed() {
     let lab = Lab::fresh(&CLUSTER);
     let operator = masters::operator(&lab);
     lab.lab(["expire"]);
@@ -25,9 +23,7 @@ fn an_expired_cluster_is_renewed() {
 }
 
 /// An undo restores no expired certificate, so these are valid.
-#[test]
-#[ignore = "a benchmark; tests/lab/run --all-faults"]
-fn a_renewal_is_undone() {
+pub fn a_renewal_is_undone() {
     let lab = Lab::fresh(&CLUSTER);
     let operator = masters::operator(&lab);
     let renewal = operator.desk.run(&RENEW_ALL, "prod".as_ref()).with_code(0).took;

@@ -12,9 +12,7 @@ use crate::{
 
 const ROUNDS: usize = 5;
 
-#[test]
-#[ignore = "a benchmark; tests/lab/run --all-faults"]
-fn a_dead_master_is_replaced() {
+pub fn a_dead_master_is_replaced() {
     let (ours, theirs) = (0..ROUNDS).map(|_| (after_the_death(by_banister), after_the_death(by_hand))).unzip();
     report("replacement, median", median(ours), median(theirs), 0.9);
 }

@@ -32,7 +32,7 @@ use crate::hosts::{say, text};
 
 const HOSTS: u8 = 100;
 const AT_ONCE: usize = 50;
-const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/large");
+const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/speed/ansible");
 const FILE: &str = "/srv/nginx.conf";
 const WORD: &str = "by-banister";
 
@@ -124,9 +124,7 @@ fn seconds(work: impl FnOnce()) -> f64 {
     began.elapsed().as_secs_f64()
 }
 
-#[test]
-#[ignore = "4 minutes; tests/lab/run --all-faults"]
-fn a_hundred_hosts_beside_ansible() {
+pub fn a_hundred_hosts_beside_ansible() {
     let scratch = tempfile::tempdir().unwrap();
     let dir = scratch.path();
     let mut fleet = Command::new(format!("{HERE}/fleet"))

@@ -8,7 +8,7 @@ use crate::{
 };
 
 #[test]
-#[ignore = "one more cluster; tests/lab/run --all-faults"]
+#[ignore = "on request"]
 fn workers_change_in_batches_and_the_cluster_stays_whole() {
     let lab = Lab::kubernetes(3, 1, 3);
     let desk = Desk::new();

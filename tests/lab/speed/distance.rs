@@ -49,9 +49,7 @@ async fn distant_file(lab: &Lab, round_trip: Duration) -> PathBuf {
     path
 }
 
-#[test]
-#[ignore = "3 minutes; tests/lab/run --all-faults"]
-fn check_with_a_round_trip_of_100_ms() {
+pub fn check_with_a_round_trip_of_100_ms() {
     let lab = Lab::kubernetes(3, 2, 2);
     let desk = Desk::new();
     let relays = tokio::runtime::Runtime::new().unwrap();
