@@ -166,6 +166,15 @@ mod tests {
     }
 
     #[test]
+    fn a_blocker_hides_all_notes_except_that_the_members_were_not_compared() {
+        let blocker = |what: &str| Finding::block(None, what, "The reason.", "The fix.");
+        let note = |code: Code, what: &str| Finding { code, severity: Severity::Info, ..blocker(what) };
+        let all = [blocker("full"), note(Code::EtcdHashesUnknown, "not compared"), note(Code::CertOfUser, "of a user")];
+        let shown = findings(&all, 80, Detail::Brief).concat();
+        assert!(shown.contains("not compared") && !shown.contains("of a user"), "{shown}");
+    }
+
+    #[test]
     fn cordoned_masters_are_no_warning() {
         Base::with(|base| base.nodes()[0].unschedulable = true).assert_quiet();
     }

@@ -131,3 +131,38 @@ pub fn end_process(program: Program, pid: &str, start: &str) -> String {
     let grace = if program == Program::Etcd { ETCD_ENDS } else { 0 };
     super::processes::restart(None, pid, start, grace)
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::remote::{
+        op::RestoreOp,
+        script::testing::{Place, text},
+    };
+
+    #[test]
+    fn crictl_alone_is_enough_to_copy_the_binaries_of_etcd() {
+        let place = Place::new();
+        for client in ["ctr", "docker", "podman"] {
+            place.program(client, "exit 127");
+        }
+        // The first two arguments set the timeout.
+        let calls = place.path("calls");
+        let replies = "case $3 in runp) echo pod1 ;; create) echo container1 ;; inspect) echo 42 ;; esac";
+        place.program("crictl", &format!("echo $3 >>'{}'\n{replies}", calls.display()));
+        place.put("proc/42/cgroup", "0::/system.slice/crio-container1.scope\n", 0o644);
+        let tools = ["etcd", "etcdctl", "etcdutl"];
+        for tool in tools {
+            place.put(&format!("proc/42/root/usr/local/bin/{tool}"), "from the image", 0o755);
+        }
+        let config = place.put("crictl.yaml", "", 0o644);
+        let op = RestoreOp::CopyTools { image: "registry.k8s.io/etcd:3.6.4".into(), pid: None, bin: place.path("bin") };
+        let script = op.script().replace("/etc/crictl.yaml", &config.display().to_string());
+        let script = script.replace("/proc/", &format!("{}/", place.path("proc").display()));
+
+        let output = place.shell(&script).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        assert_eq!(place.names("bin"), tools);
+        assert_eq!(text(&place.path("bin/etcd")), "from the image");
+        assert_eq!(text(&calls).lines().next_back(), Some("rmp"), "the temporary pod must be removed");
+    }
+}

@@ -5,7 +5,7 @@ use banister::{
     inspect::{Code, Finding},
     practice::kube::applications,
     procedures::{
-        Extend, Rotate, RoundChoice, WorkloadChoice,
+        Extend, Rotate, RoundChoice, Task, WorkloadChoice,
         offer::{Form, Intent, Next},
     },
 };
@@ -117,6 +117,26 @@ async fn the_first_plan_names_what_a_rotation_leaves_alone_and_the_rest_restarts
         runs.filter_map(|run| std::fs::read_to_string(run.unwrap().path().join("workloads.txt")).ok()).collect();
     assert_eq!(list.matches("aaa/plain").count(), 25, "{list}");
     assert!(list.find("job apps/import").unwrap() < list.find("aaa/plain").unwrap(), "{list}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_plan_warns_of_the_workloads_that_are_left_alone_before_the_first_change() {
+    let mut outage = cluster("kubeadm");
+    let session = outage.session();
+    let task = Task::whole(Rotate::one(RoundChoice::Trust));
+    let start = Box::pin(session.start(&task, Box::pin(session.check()).await)).await;
+    let steps = start.prepared.unwrap().unwrap().steps;
+    let first = steps.iter().find(|step| step.about().kind == "change.record").unwrap();
+    let view = first.forecast().await.unwrap().view;
+    let warnings = &view.notes[..view.warnings];
+    for (advice, name) in [
+        ("--restart", "statefulset apps/database (a restart loses its local data)"),
+        ("--restart", "statefulset apps/archive (a single replica)"),
+        ("replace their pods yourself", "job apps/import"),
+        ("replace their pods yourself", "replicaset apps/canary"),
+    ] {
+        assert!(warnings.iter().any(|one| one.contains(advice) && one.contains(name)), "{name}: {warnings:#?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
