@@ -49,6 +49,8 @@ impl Action for ClearNoSpace {
 pub struct TestWrites {
     /// Time after the writes in which no alarm may come.
     pub watch: Duration,
+    /// IDs of the members that need not respond.
+    pub absent: Vec<u64>,
     pub has_passed: Arc<AtomicBool>,
 }
 
@@ -73,7 +75,7 @@ impl Action for TestWrites {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let seen = cx.etcd.look().await?;
+        let seen = cx.etcd.look().await?.without(&self.absent);
         for member in &seen.members {
             cx.etcd.test_write(&seen, member).await?;
         }

@@ -26,8 +26,12 @@ const ENDS: Duration = Duration::from_mins(15);
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Drops the history before a revision.
-#[derive(Debug, Clone, Copy)]
-pub struct Compact(pub i64);
+#[derive(Debug, Clone)]
+pub struct Compact {
+    pub revision: i64,
+    /// IDs of the members that the run does not wait for.
+    pub absent: Vec<u64>,
+}
 
 impl Action for Compact {
     fn impacts(&self) -> Vec<Impact> {
@@ -37,16 +41,16 @@ impl Action for Compact {
     fn shown(&self) -> Shown {
         Shown {
             host: None,
-            title: tr!("etcd: compact the history before revision {revision}", revision = self.0),
-            commands: format!("etcdctl compact --physical {}   # through the API", self.0),
-            short: vec![ShortCommand::anywhere(format!("etcdctl compact --physical {}", self.0))],
+            title: tr!("etcd: compact the history before revision {revision}", revision = self.revision),
+            commands: format!("etcdctl compact --physical {}   # through the API", self.revision),
+            short: vec![ShortCommand::anywhere(format!("etcdctl compact --physical {}", self.revision))],
         }
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let seen = wait_until_all_serve(cx, SERVES).await?;
+        let seen = wait_until_all_serve(cx, &self.absent, SERVES).await?;
         for member in &seen.members {
-            cx.etcd.compact(&seen, member, self.0).await?;
+            cx.etcd.compact(&seen, member, self.revision).await?;
         }
         Ok(())
     }
@@ -102,15 +106,15 @@ impl DefragmentNext {
 
     /// Returns a candidate that is ready and does not lead, unless it is the only member.
     async fn choose(&self, cx: &ActionContext) -> Result<Option<(&Candidate, Membership)>, ActionError> {
-        let seen = wait_until_all_serve(cx, SERVES).await?;
+        let seen = wait_until_all_serve(cx, &self.compacted.absent, SERVES).await?;
         let Some(next) = self.open().min_by_key(|candidate| seen.leader() == Some(candidate.id)) else {
             return Ok(None);
         };
         // After a killed run, the member can still be deleting its history, which would then stay in the new file.
-        cx.etcd.compact(&seen, member_of(&seen, next)?, self.compacted.0).await?;
+        cx.etcd.compact(&seen, member_of(&seen, next)?, self.compacted.revision).await?;
         let timer = Timer::start(SERVES, PAUSE);
         loop {
-            let seen = wait_until_all_serve(cx, SERVES).await?;
+            let seen = wait_until_all_serve(cx, &self.compacted.absent, SERVES).await?;
             if seen.members.len() == 1 || seen.leader() != Some(next.id) {
                 return Ok(Some((next, seen)));
             }
@@ -153,7 +157,8 @@ impl Action for DefragmentNext {
             Err(error) if error.outcome_unknown() => Some(error),
             Err(error) => return Err(error.into()),
         };
-        let now = wait_until_all_serve(cx, if unanswered.is_some() { ENDS } else { SERVES }).await?;
+        let limit = if unanswered.is_some() { ENDS } else { SERVES };
+        let now = wait_until_all_serve(cx, &self.compacted.absent, limit).await?;
         let size = file_size(member_of(&now, next)?);
         if let Some(error) = unanswered.filter(|_| size >= file_size(member)) {
             return Err(error.into());
@@ -172,18 +177,20 @@ fn file_size(member: &Member) -> u64 {
     member.status.as_ref().map_or(0, |status| status.db_size.unsigned_abs())
 }
 
-async fn wait_until_all_serve(cx: &ActionContext, limit: Duration) -> Result<Membership, ActionError> {
-    poll(cx, Timer::start(limit, PAUSE), || async { Ok(all_serve(cx).await.map_or_else(Check::NotYet, Check::Done)) })
-        .await
+async fn wait_until_all_serve(cx: &ActionContext, absent: &[u64], limit: Duration) -> Result<Membership, ActionError> {
+    poll(cx, Timer::start(limit, PAUSE), || async {
+        Ok(all_serve(cx, absent).await.map_or_else(Check::NotYet, Check::Done))
+    })
+    .await
 }
 
-async fn all_serve(cx: &ActionContext) -> Result<Membership, String> {
-    let seen = cx.etcd.look().await.map_err(|e| e.to_string())?;
+async fn all_serve(cx: &ActionContext, absent: &[u64]) -> Result<Membership, String> {
+    let seen = cx.etcd.look().await.map_err(|e| e.to_string())?.without(absent);
     for member in &seen.members {
         cx.etcd.test_read(&seen, member).await.map_err(|e| e.to_string())?;
     }
     // The first sizes can be from before the end of a defragmentation.
-    let seen = cx.etcd.look().await.map_err(|e| e.to_string())?;
+    let seen = cx.etcd.look().await.map_err(|e| e.to_string())?.without(absent);
     match seen.members.iter().find(|member| !member.in_quorum()) {
         Some(member) => Err(format!("{}: {}", member.name, member.why_unhealthy())),
         None if seen.leader().is_none() => Err(tr!("etcd has no leader")),

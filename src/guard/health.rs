@@ -119,10 +119,13 @@ impl Site {
         match cluster.masters.all().find(|master| node.has_address(master.address)) {
             Some(master) if observed.host(&master.name).is_some() => observed.has_unusable_data(&master.name),
             Some(master) => !observed.member(cluster, master).is_some_and(Member::in_quorum),
-            // A master whose member was removed counts as a new one, which most procedures leave out.
+            // A master whose member was removed counts as a new one. Most procedures leave those out, and those to remove.
             None => {
                 node.is_control_plane()
-                    && observed.hosts.iter().any(|host| host.role == Role::New && host.seen.is_err())
+                    && observed
+                        .hosts
+                        .iter()
+                        .any(|host| matches!(host.role, Role::New | Role::Removed) && host.seen.is_err())
             }
         }
     }

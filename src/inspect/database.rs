@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use super::{Observed, show::bytes};
+use super::{Code, Observed, findings::unread, owner::owner, repair::lacks_data, show::bytes};
 use crate::{
-    cluster::HostName,
+    cluster::{Cluster, HostName},
     remote::{
-        etcd::{Member, Membership},
+        etcd::{Alarm, Member, Membership},
         script::processes::Program,
     },
 };
@@ -86,6 +86,26 @@ impl Observed {
         let running = seen.components.get(Program::Etcd).map(|etcd| &etcd.flags);
         quota_of(running.or_else(|| seen.etcd.as_ref()?.flags.as_ref())?)
     }
+}
+
+/// The voters of a full etcd that are down, and whose host is unreachable or has lost its data. They cannot be replaced
+/// until etcd accepts writes, so they must not block its defragmentation.
+pub(super) fn absent_members(cluster: &Cluster, observed: &Observed) -> Vec<u64> {
+    let Ok(etcd) = &observed.etcd else { return Vec::new() };
+    let Some(leader) = etcd.leader() else { return Vec::new() };
+    if !etcd.alarms.iter().any(Alarm::is_no_space) {
+        return Vec::new();
+    }
+    let cannot_start = |member: &&Member| {
+        let host = owner(cluster, member).and_then(|node| observed.hosts.named(&node.name));
+        host.is_some_and(|host| match &host.seen {
+            Ok(seen) => lacks_data(seen) || seen.data_damage.is_some(),
+            Err(error) => unread(error) == Code::HostNoAnswer,
+        })
+    };
+    // A leader is running, even if banister cannot reach it.
+    let voters = etcd.members.iter().filter(|member| member.started() && !member.learner && member.id != leader);
+    voters.filter(|member| member.status.is_err()).filter(cannot_start).map(|member| member.id).collect()
 }
 
 /// The quota that etcd's flags set, in bytes. `None` if it is off.

@@ -31,6 +31,8 @@ pub struct Observed {
     pub hosts: HostList<HostObserved>,
     /// Member list and health, or the reason why no existing master answered.
     pub etcd: Result<Membership, String>,
+    /// IDs of the members that a defragmentation of a full etcd leaves out, because they cannot be started.
+    pub absent_members: Vec<u64>,
     /// Nodes of Kubernetes.
     pub nodes: NodesLook,
     pub last_restore: Option<LastRestore>,

@@ -21,7 +21,7 @@ use super::{
     parity::{self, Parity},
     pending_requests, prerequisites, side_by_side,
 };
-use super::{function, integrity, needs, superseded, users, workloads};
+use super::{database, function, integrity, needs, superseded, users, workloads};
 use crate::{
     cluster::{Cluster, HostName, Role},
     remote::{
@@ -81,6 +81,7 @@ pub async fn preflight(
         live: None,
         hosts: hosts.into(),
         etcd,
+        absent_members: Vec::new(),
         nodes,
         last_restore: None,
         joining: Joining::default(),
@@ -109,6 +110,7 @@ pub async fn preflight(
     let (tested, old_ca, needs) = tokio::join!(tests, old_ca, Box::pin(needs::read_all(&observed, cluster, remote)));
     needs::add_to(&mut observed, needs);
     users::set_apart(cluster, &mut observed);
+    observed.absent_members = database::absent_members(cluster, &observed);
     observed.findings = findings(cluster, &observed, now);
     function::add_findings(&mut observed.findings, tested.unwrap_or_default());
     let at = observed.findings.partition_point(|finding| finding.severity > Severity::Info);

@@ -60,7 +60,7 @@ impl Procedure for Defrag {
     fn steps(&self, cx: &Ctx, steps: &mut Steps) {
         let work = Arc::new(Work::new(&cx.observed, self.all));
         // A member that does not answer can be full.
-        let is_fine = |seen: &Membership| seen.alarms.is_empty() && blockers::of_members(seen).is_empty();
+        let is_fine = |seen: &Membership| seen.alarms.is_empty() && blockers::of_members(&cx.observed, seen).is_empty();
         if !work.candidates.is_empty() {
             if cx.cluster.has_external_etcd() {
                 steps.phase(Phase::BACKUP).on_cluster(snapshot::External(work.clone()));
@@ -72,7 +72,11 @@ impl Procedure for Defrag {
         } else if cx.observed.etcd.as_ref().is_ok_and(is_fine) {
             return;
         }
-        let test = TestWrites { watch: Duration::from_secs(self.watch_seconds.into()), has_passed: Arc::default() };
+        let test = TestWrites {
+            watch: Duration::from_secs(self.watch_seconds.into()),
+            absent: cx.observed.absent_members.clone(),
+            has_passed: Arc::default(),
+        };
         steps.phase(VERIFY).on_cluster(alarm::ClearAlarm { work, test });
     }
 
@@ -108,7 +112,7 @@ impl Procedure for Defrag {
 impl Defrag {
     fn verdict(self, now: &Situation) -> Verdict {
         let Ok(seen) = &now.observed.etcd else { return Verdict::No(tr!("etcd does not respond")) };
-        if let Some(blocker) = blockers::of_members(seen).into_iter().next() {
+        if let Some(blocker) = blockers::of_members(now.observed, seen).into_iter().next() {
             return Verdict::Blocked(Box::new(blocker));
         }
         let due = due(now.observed);

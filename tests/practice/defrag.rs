@@ -11,7 +11,7 @@ use std::{
 use async_trait::async_trait;
 use banister::{
     cluster::Thresholds,
-    engine::{Outcome, blockers_at_start, confirm::Choice},
+    engine::{Event, Outcome, blockers_at_start, confirm::Choice},
     inspect::{Code, Finding, Severity, check},
     practice::{
         Fault, Options, Practice, Scenario, build,
@@ -191,8 +191,27 @@ async fn blockers_come_before_the_first_change() {
     assert_blocked(&desk, "largest resources: reports.example.com/scans (40,").await;
     desk.host("master02", |host| host.files.free = 1 << 30);
     assert_blocked(&desk, "free in /var/lib/etcd").await;
-    desk.practice.with(|world| Fault::HostDown { host: "master03".into() }.strike(world, desk.cluster()));
+    desk.practice.with(|world| Fault::MemberDown { host: "master03".into() }.strike(world, desk.cluster()));
     assert_blocked(&desk, "master03 is not healthy").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dead_master_that_is_marked_for_removal_does_not_keep_etcd_full() {
+    let mut scenario = Scenario { keys: 20, ..Scenario::find("full-etcd").unwrap() };
+    scenario.faults.push(Fault::HostDown { host: "master03".into() });
+    scenario.cluster["masters"][2]["remove"] = true.into();
+    let desk = TestCluster::of(&scenario, SPEED);
+    desk.rest().await;
+    let blockers = desk.blocking().await;
+    assert!(blockers.iter().any(|one| one.fix.starts_with("Run `banister defrag`")), "{blockers:#?}");
+
+    let ran = defrag(&desk).await;
+    assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+    assert_eq!(defragmented(&desk).len(), 2);
+    let notes = &plan_of(&ran, "defrag.members").notes;
+    assert!(notes[0].contains("API pauses: without master03"), "{notes:?}");
+    assert!(ran.events.iter().any(|event| matches!(event, Event::Task(text) if text.contains("master03 was down"))));
+    assert!(desk.members().await.alarms.is_empty());
 }
 
 #[tokio::test(start_paused = true)]

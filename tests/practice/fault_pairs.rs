@@ -6,12 +6,7 @@ use banister::{
     cluster::{HostName, Role},
     engine::Outcome,
     inspect::Severity,
-    practice::{
-        Fault, Scenario,
-        etcd::rules::{self, Asked},
-        host::Power,
-        units,
-    },
+    practice::{Fault, Scenario, host::Power, units},
     procedures::{Extend, Goal, Masters, Renew, Repair, Task},
 };
 
@@ -81,19 +76,6 @@ async fn run(outage: &mut Outage, mut goal: Goal) -> Result<Told, String> {
     }
 }
 
-/// `etcdctl member remove` for the members that are down.
-fn remove_stopped_members(outage: &Outage) {
-    outage.desk.practice.with(|world| {
-        let running: Vec<_> = world.etcd.processes.iter().map(|process| process.member).collect();
-        let own = world.etcd.processes[0].clone();
-        let asked = Asked { at: own.member, version: own.version, now: world.clock.now() };
-        let etcd = world.etcd.clusters.get_mut(&own.cluster).unwrap();
-        for id in etcd.members.keys().copied().filter(|id| !running.contains(id)).collect::<Vec<_>>() {
-            rules::remove(etcd, id, asked).unwrap();
-        }
-    });
-}
-
 fn mark_dead_master(outage: &mut Outage) {
     let masters = &mut Arc::make_mut(&mut outage.file).masters;
     for mut dead in masters.keep.extract_if(.., |master| master.name.as_str() == "master03") {
@@ -129,14 +111,11 @@ async fn follow_advice(outage: &mut Outage) -> Result<(), String> {
         if !is_repair || blockers.iter().any(|line| line.contains("banister repair")) {
             return Err(format!("the advice leads in a circle:\n{}", told.text));
         }
-        if blockers[0].contains("etcdctl member remove") {
-            remove_stopped_members(outage);
-        } else if blockers[0].contains("remove: true") {
-            mark_dead_master(outage);
-            goal = Masters.into();
-        } else {
+        if !blockers[0].contains("remove: true") {
             return Err(format!("the advice does not help:\n{}", told.text));
         }
+        mark_dead_master(outage);
+        goal = Masters.into();
         followed.push(blockers[0].to_owned());
     }
     Err(format!("the advice does not end: {followed:#?}"))

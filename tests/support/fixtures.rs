@@ -421,6 +421,7 @@ pub fn observed(blocked: bool) -> Observed {
         ]
         .into(),
         etcd: Ok(healthy()),
+        absent_members: Vec::new(),
         nodes: Ok(banister::inspect::NodesSeen { asked: host("master01"), nodes: live::nodes(false) }),
         findings,
     }

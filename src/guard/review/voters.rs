@@ -12,7 +12,7 @@ use crate::{
         read_running,
     },
     remote::{
-        etcd::{Member, Membership, wal::StoredMember},
+        etcd::{Alarm, Member, Membership, wal::StoredMember},
         op::{Effect, Service},
         script::processes::Program,
     },
@@ -154,7 +154,7 @@ impl Review<'_> {
             Harm::Stops | Harm::Restarts if member.learner => return Ok(()),
             Harm::Restarts if !member.in_quorum() => return Ok(()),
             Harm::Restarts if self.terms.stops_etcd.contains(host) && self.terms.announces_pause => {
-                self.check_pause(member.id).await;
+                self.check_pause(member.id, &[]).await;
                 return Ok(());
             }
             Harm::Stops | Harm::Restarts if self.terms.stops_etcd.contains(host) => {
@@ -186,7 +186,8 @@ impl Review<'_> {
     }
 
     /// One or two voters have no quorum without each other. They pause only if all are healthy, and the question said so.
-    pub(super) async fn check_pause(&mut self, id: u64) {
+    /// While a full etcd has quorum, the `absent` ones need not be healthy: it refuses all writes anyway.
+    pub(super) async fn check_pause(&mut self, id: u64, absent: &[u64]) {
         let seen = match self.membership().await {
             Ok(seen) => seen,
             Err(why) => {
@@ -195,7 +196,9 @@ impl Review<'_> {
         };
         let Some(member) = seen.by_id(id).filter(|member| !member.learner) else { return };
         let voters = seen.voters();
-        let is_approved = self.terms.announces_pause && voters.healthy == voters.total;
+        let is_full = voters.margin() >= 0 && seen.alarms.iter().any(Alarm::is_no_space);
+        let is_fine = |m: &Member| m.learner || m.in_quorum() || (is_full && absent.contains(&m.id));
+        let is_approved = self.terms.announces_pause && seen.members.iter().all(is_fine);
         if !is_approved && other_healthy_voters(&seen, member, &[]) < quorum(voters.total) {
             let found =
                 tr!("etcd would have no quorum without {name}: {now}", name = member.name, now = voters.sentence());

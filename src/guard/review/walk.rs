@@ -154,7 +154,10 @@ impl<'a> Review<'a> {
                 self.check_own_object(impact).await?;
                 self.check_removal(key).await;
             }
-            Impact::PausesMember(id) => self.check_pause(*id).await,
+            Impact::PausesMember(id) => {
+                let absent = self.site.observed.absent_members.clone();
+                self.check_pause(*id, &absent).await;
+            }
             Impact::ReplacesEtcd(replacement) => self.check_replacement(replacement).await?,
             Impact::ChangesNode { at, node } => self.check_node(at, node, false).await?,
             Impact::DeletesNode { at, node } => {

@@ -26,6 +26,7 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
         hosts,
         seen,
         etcd: etcd.as_ref().ok(),
+        absent_members: &observed.absent_members,
         nodes,
         now,
         found: RefCell::default(),

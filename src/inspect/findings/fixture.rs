@@ -97,6 +97,7 @@ impl Base {
             live: None,
             hosts,
             etcd,
+            absent_members: Vec::new(),
             nodes,
             last_restore: None,
             joining: Joining::default(),

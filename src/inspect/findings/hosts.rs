@@ -123,7 +123,7 @@ fn check_components(view: &View<'_>, node: &Node, seen: &HostSeen) {
     );
 }
 
-fn unread(error: &RemoteError) -> Code {
+pub(in crate::inspect) fn unread(error: &RemoteError) -> Code {
     match error {
         RemoteError::Unreachable { .. }
         | RemoteError::Lost { .. }

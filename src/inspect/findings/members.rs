@@ -307,7 +307,7 @@ fn check_alarms(view: &View<'_>, etcd: &Membership) {
     for alarm in &etcd.alarms {
         let member = etcd.members.iter().find(|m| m.id == alarm.member);
         let fix = match alarm.kind.as_str() {
-            "NOSPACE" => super::database::how_to_free_space(etcd),
+            "NOSPACE" => super::database::how_to_free_space(&etcd.clone().without(view.absent_members)),
             "CORRUPT" => tr!(
                 "Do not add masters. Back up the data directories, find the member whose data differs, and replace it. Then run `etcdctl alarm disarm`."
             ),

@@ -19,6 +19,8 @@ pub(super) struct View<'a> {
     /// Hosts that were reached, in the order of the cluster file.
     pub seen: Vec<(&'a Node, &'a HostSeen)>,
     pub etcd: Option<&'a Membership>,
+    /// See [`crate::inspect::Observed::absent_members`].
+    pub absent_members: &'a [u64],
     pub nodes: &'a NodesLook,
     /// Seconds since the epoch by the hosts' clocks.
     pub now: i64,

@@ -7,7 +7,7 @@ use crate::{
 };
 
 /// Whether the directory that etcd uses has no data. A cluster file can name a different one.
-pub(super) fn lacks_data(seen: &HostSeen) -> bool {
+pub(in crate::inspect) fn lacks_data(seen: &HostSeen) -> bool {
     let Some(etcd) = &seen.etcd else { return false };
     let used = seen.components.get(Program::Etcd).and_then(crate::inspect::Component::data_dir);
     // A running etcd whose directory is unknown has its data somewhere else.

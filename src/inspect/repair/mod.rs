@@ -11,5 +11,6 @@ mod verdict;
 
 pub use agenda::{Agenda, Attempt, Stage, Tried};
 pub use files::NewFile;
+pub(super) use members::lacks_data;
 pub use services::{Kick, Service};
 pub use verdict::{may_pass, problems};

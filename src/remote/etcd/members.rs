@@ -132,6 +132,13 @@ impl Membership {
         self.leader().is_none() && silent.peek().is_some() && silent.all(is_joining)
     }
 
+    /// The list without these members, unless they have answered.
+    #[must_use]
+    pub fn without(mut self, absent: &[u64]) -> Self {
+        self.members.retain(|m| m.status.is_ok() || !absent.contains(&m.id));
+        self
+    }
+
     pub fn on(&self, host: &HostName) -> Option<&Member> {
         self.members.iter().find(|m| m.host.as_ref() == Some(host))
     }

@@ -49,7 +49,7 @@ impl StepOn<Cluster> for ClearAlarm {
 
     async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
         let seen = cx.membership().await?;
-        let mut findings = blockers::of_members(&seen);
+        let mut findings = blockers::of_members(&cx.observed, &seen);
         // Below its quota, etcd can write for a while, which is better than not at all.
         if let Some(full) = cx.observed.databases_in(&seen).iter().find(|db| db.reaches(100)) {
             findings.push(blockers::too_full(cx, &self.work, &seen, full.to_string()).await);
@@ -61,10 +61,20 @@ impl StepOn<Cluster> for ClearAlarm {
         blockers::now(cx).await
     }
 
+    fn tasks(&self, _: &Membership) -> Vec<String> {
+        let task = |name: &String| {
+            tr!(
+                "{name} was down and was not defragmented. If it comes back with its old data, run `banister defrag` again.",
+                name
+            )
+        };
+        self.work.absent.iter().map(task).collect()
+    }
+
     async fn verify(&self, cx: &Ctx, _: &Cluster, seen: Membership, found: String) -> Result<Vec<String>> {
         let mut results = vec![found];
         results.extend(cx.observed.databases_in(&seen).iter().map(ToString::to_string));
-        let mut findings = blockers::of_members(&seen);
+        let mut findings = blockers::of_members(&cx.observed, &seen);
         if has_comparable_hashes(&seen) {
             let hashes = cx.etcd.same_hash().await?;
             findings.extend(differing_hashes(&hashes));

@@ -2,7 +2,7 @@
 
 use super::Work;
 use crate::{
-    inspect::{Database, differing_lists, show::bytes},
+    inspect::{Database, Observed, differing_lists, show::bytes},
     remote::etcd::{Member, Membership, Resource, Version},
     steps::{
         prelude::*,
@@ -16,8 +16,9 @@ const NEARLY_FULL_PERCENT: u16 = 90;
 /// Disk space for the next file of the write-ahead log.
 const MARGIN: u64 = 64 << 20;
 
-/// All members must be voters that serve, with no alarm but NOSPACE.
-pub fn of_members(seen: &Membership) -> Vec<Finding> {
+/// All members but the absent ones must be voters that serve, with no alarm but NOSPACE.
+pub fn of_members(observed: &Observed, seen: &Membership) -> Vec<Finding> {
+    let seen = &seen.clone().without(&observed.absent_members);
     let alarms = seen.alarms.iter().filter(|alarm| !alarm.is_no_space()).map(|alarm| {
         Finding::block(
             None,
@@ -60,7 +61,7 @@ fn of_member(member: &Member) -> Option<Finding> {
 }
 
 pub(super) async fn now(cx: &Ctx) -> Result<Vec<Finding>> {
-    Ok(of_members(&cx.membership().await?))
+    Ok(of_members(&cx.observed, &cx.membership().await?))
 }
 
 /// A defect of etcd 3.5.0 to 3.5.5.

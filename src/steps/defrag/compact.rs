@@ -15,11 +15,11 @@ impl StepOn<Cluster> for CompactHistory {
     type State = bool;
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<bool> {
-        Ok(cx.etcd.is_compacted_to(&cx.membership().await?, self.0.compact.0).await?)
+        Ok(cx.etcd.is_compacted_to(&cx.membership().await?, self.0.compact.revision).await?)
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, is_compacted: &bool) -> Probe {
-        let revision = self.0.compact.0;
+        let revision = self.0.compact.revision;
         if *is_compacted {
             Probe::Done(tr!("etcd has no history before revision {revision}", revision))
         } else {
@@ -29,7 +29,7 @@ impl StepOn<Cluster> for CompactHistory {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, _: bool, plan: &mut Plan) -> Result<()> {
         self.0.show_usage(cx, plan).await;
-        plan.call_etcd(&cx.etcdctl(), self.0.compact);
+        plan.call_etcd(&cx.etcdctl(), self.0.compact.clone());
         Ok(())
     }
 

@@ -44,18 +44,25 @@ impl StepOn<Cluster> for Defragment {
         for done in all - work.open().count()..all {
             plan.call_etcd(
                 &cx.etcdctl(),
-                DefragmentNext { candidates: work.candidates.clone(), compacted: work.compact, number: done + 1 },
+                DefragmentNext {
+                    candidates: work.candidates.clone(),
+                    compacted: work.compact.clone(),
+                    number: done + 1,
+                },
             );
         }
         plan.view.hosts.extend(work.open().filter_map(|open| seen.by_id(open.id)?.host.clone()));
         show_pause(cx, work, seen.voters(), plan);
         warn(cx, &seen, plan);
+        for name in &work.absent {
+            plan.warn(tr!("{name} is down, and will not be defragmented", name));
+        }
         Ok(())
     }
 
     async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
         let seen = cx.membership().await?;
-        Ok([blockers::of_members(&seen), blockers::of_disks(cx, &self.work, &seen).await?].concat())
+        Ok([blockers::of_members(&cx.observed, &seen), blockers::of_disks(cx, &self.work, &seen).await?].concat())
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {
@@ -74,7 +81,14 @@ fn show_pause(cx: &Ctx, work: &Work, before: Voters, plan: &mut Plan) {
     plan.view.expected = Duration::from_secs(work.open().map(time).sum());
     plan.view.quorum = Some(QuorumChange { before, during, after: before });
     plan.view.unavailable = Some(if during.margin() < 0 {
-        plan.warn(tr!("the Kubernetes API pauses: with one or two voters, etcd needs each of them"));
+        plan.warn(if work.absent.is_empty() {
+            tr!("the Kubernetes API pauses: with one or two voters, etcd needs each of them")
+        } else {
+            tr!(
+                "the Kubernetes API pauses: without {names}, etcd needs each of the other voters",
+                names = join(&work.absent)
+            )
+        });
         tr!("etcd and the Kubernetes API, for about {seconds} s per member; pods keep running", seconds)
     } else if cx.cluster.etcd_runs() == EtcdRuns::StaticPod {
         tr!("one etcd member and its apiserver at a time, for about {seconds} s each; the leader is last", seconds)

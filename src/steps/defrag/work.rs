@@ -25,10 +25,17 @@ pub fn due(observed: &Observed) -> Vec<Database> {
     all
 }
 
+fn absent_names(observed: &Observed) -> Vec<String> {
+    let members = observed.etcd.iter().flat_map(|seen| &seen.members);
+    members.filter(|member| observed.absent_members.contains(&member.id)).map(|member| member.name.clone()).collect()
+}
+
 pub struct Work {
     pub candidates: Arc<[Candidate]>,
     /// To the revision of the preflight check, so that the plan stays the same while clients write.
     pub(super) compact: Compact,
+    /// The names of the members that the run leaves out.
+    pub(super) absent: Vec<String>,
     /// Whether it runs even if it frees up little space.
     pub(super) is_forced: bool,
     usage: OnceCell<Result<Usage>>,
@@ -41,7 +48,11 @@ impl Work {
         let statuses = observed.etcd.iter().flat_map(|seen| &seen.members).flat_map(|member| &member.status);
         Self {
             candidates: databases.into_iter().map(candidate).collect(),
-            compact: Compact(statuses.map(|status| status.revision).min().unwrap_or(1)),
+            compact: Compact {
+                revision: statuses.map(|status| status.revision).min().unwrap_or(1),
+                absent: observed.absent_members.clone(),
+            },
+            absent: absent_names(observed),
             is_forced,
             usage: OnceCell::new(),
         }

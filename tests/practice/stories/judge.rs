@@ -119,7 +119,9 @@ pub fn announces_outage(plan: &PlanView) -> bool {
 pub fn flaw_of_defrag(world: &World, is_done: bool) -> Option<&'static str> {
     let etcd = etcd(world);
     let all = &etcd.space.defragmentations;
-    let is_full = !etcd.alarms.is_empty() || etcd.members.keys().any(|id| etcd.file_size(*id) > 1 << 30);
+    // A member that is down is left out.
+    let mut running = etcd.members.keys().filter(|id| world.etcd.processes.iter().any(|one| one.member == **id));
+    let is_full = !etcd.alarms.is_empty() || running.any(|id| etcd.file_size(*id) > 1 << 30);
     if etcd.members.len() > 1 && all.iter().any(|one| one.was_leader) {
         Some("the leader was paused")
     } else if all.iter().map(|one| one.member).collect::<BTreeSet<_>>().len() < all.len() {
