@@ -15,6 +15,7 @@ use banister::{
         hook::{Hook, Mutation, Reply},
         units,
     },
+    procedures::{Goal, Sans},
     remote::op::UnitVerb,
 };
 use tokio::sync::Notify;
@@ -142,6 +143,25 @@ fn kubelet_does_not_start_with_other_manifests_than_the_masters() {
         let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         assert_eq!(desk.practice.read_text(file).unwrap(), text);
+    });
+}
+
+#[test]
+fn a_resumed_join_gets_a_san_that_was_added_in_the_meantime() {
+    in_still_time(async {
+        let desk = TestCluster::new("kubeadm");
+        run_until(&desk, "kubeadm.kubelet@master04").await;
+        let name = San::of_host("k8s.example.com");
+        let goal = Goal::from(Sans::of(vec![name.clone()], false));
+        let (checked, examination) = Box::pin(desk.examine(&goal)).await;
+        let prepared = Box::pin(desk.prepare_examined(goal, checked, &examination)).await;
+        let ran = desk.run_through(&prepared, &prepared.steps, Choice::Stop, Phase::WORKERS).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+
+        let ran = desk.add_through(Phase::WORKERS).await;
+        assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
+        let pem = desk.practice.read_text("master04:/etc/kubernetes/pki/apiserver.crt").unwrap();
+        assert!(CertInfo::from_pem(pem.as_bytes()).unwrap().sans.contains(&name));
     });
 }
 

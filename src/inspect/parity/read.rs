@@ -13,6 +13,7 @@ use crate::{
         Observed, POD_PROGRAMS,
         kubeadm::{Settings, kubelet_config},
     },
+    pki::San,
     remote::{Reader, RemoteError, etcd::Member, kube::KubeLook, script::processes::Program},
 };
 
@@ -39,6 +40,8 @@ pub struct Outlook {
     /// Whether kubelet needs more than kubeadm gives it, before etcd changes.
     pub completes_kubelet: bool,
     pub has_later_pods: bool,
+    /// The SANs of the apiserver's certificate, if an earlier attempt to join has created it.
+    pub sans: Option<Vec<San>>,
 }
 
 /// Does not read anything again that `remote` has cached. `api` is the apiserver that has listed the nodes.
@@ -73,7 +76,10 @@ pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: 
             Ok(blueprint) => {
                 let has_other_config =
                     parity.plain_kubelet.is_none() || parity.by_hand.contains_key(Program::Kubelet.name());
+                let path = cluster.layout(node).kube.pki.join("apiserver.crt");
+                let cert = remote.on(&node.name).cert(&path).await.ok().flatten();
                 let outlook = Outlook {
+                    sans: cert.map(|cert| cert.sans),
                     completes_kubelet: has_other_config || !blueprint.sockets.is_empty(),
                     has_later_pods: !blueprint.later_pods.is_empty(),
                     needs: blueprint.needs,

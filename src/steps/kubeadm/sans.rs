@@ -48,6 +48,12 @@ impl ExtraSans {
         of_kubeadm(cx, node).is_some_and(|own| shared(cx).iter().any(|san| !own.contains(san)))
     }
 
+    /// Whether the certificate from an earlier attempt lacks some. kubeadm keeps it, even if `certSANs` has changed since.
+    pub fn are_outdated(cx: &Ctx, node: &Node) -> bool {
+        let own = cx.observed.parity.new.get(&node.name).and_then(|outlook| outlook.sans.as_ref());
+        own.is_some_and(|own| shared(cx).iter().any(|san| !own.contains(san)))
+    }
+
     /// `None` if it lacks none.
     pub async fn read(cx: &Ctx, node: &Node) -> Result<Option<Self>> {
         let now = cx.on(&node.name).cert(&cx.layout(node).kube.pki.join(CERT)).await?.map(|cert| cert.sans);
@@ -73,7 +79,11 @@ impl ExtraSans {
         let file = FileState { path: cx.layout(node).kube.pki.join(CERT), ..cx.on(source).stat(&model).await? };
         let edit = cx.edit_cert(&ABOUT, &node.name, &file, Previous::Sans(&self.own), cx.kubernetes_signer(source)?);
         let edit = edit.with_sans(with_added(&self.own, &self.lacking)).with_lifetime(None);
-        plan.issue(edit.note(trs!("all masters have these SANs, but `certSANs` in kubeadm-config does not")));
+        plan.issue(if Self::are_expected(cx, node) {
+            edit.note(trs!("all masters have these SANs, but `certSANs` in kubeadm-config does not"))
+        } else {
+            edit
+        });
         Ok(())
     }
 }

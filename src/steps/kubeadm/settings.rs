@@ -23,7 +23,9 @@ impl Complete {
     /// Whether a new master needs more than kubeadm gives it.
     pub fn is_needed(cx: &Ctx, node: &Node) -> bool {
         let outlook = cx.observed.parity.new.get(&node.name);
-        outlook.is_none_or(|outlook| outlook.completes_kubelet) || ExtraSans::are_expected(cx, node)
+        outlook.is_none_or(|outlook| outlook.completes_kubelet)
+            || ExtraSans::are_expected(cx, node)
+            || ExtraSans::are_outdated(cx, node)
     }
 }
 
@@ -49,11 +51,10 @@ impl StepOn<Node> for Complete {
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Lacking> {
         let host = &node.name;
-        let mut lacking = Lacking::default();
+        let mut lacking = Lacking { sans: ExtraSans::read(cx, node).await?, ..Lacking::default() };
         if has_joined(cx, node).await? {
             return Ok(lacking);
         }
-        lacking.sans = ExtraSans::read(cx, node).await?;
         let blueprint = blueprint(cx, node).await?;
         if let Some(wanted) = blueprint.kubelet_config {
             let now = cx.on(host).lossy_text(&wanted.path).await?;
