@@ -199,3 +199,22 @@ fn a_master_that_is_only_missing_from_the_file_stays_with_a_warning() {
         assert_eq!(desk.members().await.voters().total, 4);
     });
 }
+
+#[test]
+fn an_addition_completes_calicos_files_after_an_abandoned_removal() {
+    in_still_time(async {
+        let desk = TestCluster::of(&super::matrix::shapes::scenario("2+1 3.4.23"), SPEED);
+        let file = |host: &str| format!("{host}:/etc/calico/calicoctl.cfg");
+        for host in ["master01", "master02"] {
+            let text = desk.practice.read_text(&file(host)).unwrap();
+            let shortened = text.replace(",https://10.10.33.38:2379", "");
+            assert_ne!(shortened, text);
+            desk.practice.write_text(&file(host), &shortened).unwrap();
+        }
+        apply(&desk).await;
+        for host in ["master01", "master02", "master03"] {
+            let text = desk.practice.read_text(&file(host)).unwrap();
+            assert!((37..=39).all(|n| text.contains(&format!("10.10.33.{n}:2379"))), "{host}: {text}");
+        }
+    });
+}

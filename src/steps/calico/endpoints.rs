@@ -4,7 +4,7 @@
 use crate::{
     actions::kube::{ENTRY, KubeUndo, SaveObject, SetEndpoints},
     engine::plan::FileDiff,
-    formats::{EditError, manifest},
+    formats::{EditError, manifest, master_lists::Completion},
     inspect::side_by_side,
     remote::{SecretBytes, kube::ApiAt},
     steps::{
@@ -92,9 +92,11 @@ async fn find_stale_files(cx: &Ctx, masters: &MasterList) -> Result<Vec<StaleFil
 async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<Vec<StaleFile>> {
     let host = &node.name;
     let lists = masters.completion();
+    // An abandoned removal can leave a single member. In the copy on a new master, that is the new one.
+    let all = Completion { existing: masters.listed().map(Into::into).collect(), new: Vec::new() };
     let mut words = stale_urls(&cx.cluster, masters);
 
-    words.extend(masters.members().serving.iter().map(|n| n.address.to_string()));
+    words.extend(masters.members().listed().map(|n| n.address.to_string()));
     let found = cx.on(host).mentions(SETTINGS.map(PathBuf::from).to_vec(), Vec::new(), words).await?;
     let mut stale = Vec::new();
     for path in found {
@@ -104,7 +106,7 @@ async fn check_settings(cx: &Ctx, masters: &MasterList, node: &Node) -> Result<V
             // Neither JSON nor YAML, so it is not a settings file of Calico.
             Err(EditError::Unreadable(_)) => continue,
             _ if cx.cluster.has_external_etcd() => with_member_lists(&cx.cluster, masters, text),
-            after => after.map_err(cannot_edit(host, &path))?,
+            after => after.and_then(|after| all.of_client(&after)).map_err(cannot_edit(host, &path))?,
         };
         let after =
             stale_urls(&cx.cluster, masters).iter().fold(after, |text, url| without_url(cx, masters, &text, url));
