@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::{NodeSeen, Observed, Ready};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Role};
 
 /// Marks these Nodes and lists them last, so that a search by address finds the current Node of a host.
 pub(super) fn mark(cluster: &Cluster, observed: &mut Observed) {
@@ -26,10 +26,16 @@ fn successors(cluster: &Cluster, observed: &Observed) -> HashMap<String, String>
     // Only the addresses in the cluster file count: behind NAT, different machines can register with the same one.
     for host in cluster.hosts() {
         let Some(nodes) = by_address.get(&Some(host.address)).filter(|nodes| nodes.len() > 1) else { continue };
-        let Some(seen) = observed.host(&host.name) else { continue };
-        let reporting = nodes.iter().find(|node| !is_silent(node));
-        let named = nodes.iter().find(|node| seen.kubelet.as_ref() == Some(&node.name));
-        let Some(current) = reporting.or(named) else { continue };
+        let current = if let Some(seen) = observed.host(&host.name) {
+            let reporting = nodes.iter().find(|node| !is_silent(node));
+            reporting.or_else(|| nodes.iter().find(|node| seen.kubelet.as_ref() == Some(&node.name)))
+        } else if host.role == Role::Removed && nodes.iter().all(|node| is_silent(node) && node.is_control_plane()) {
+            // A dead master cannot tell its name, but its removal deletes all of these Nodes anyway.
+            nodes.iter().max_by_key(|node| (node.name == cluster.node_name(host), node.created))
+        } else {
+            None
+        };
+        let Some(current) = current else { continue };
         for old in nodes.iter().filter(|node| node.name != current.name && is_silent(node)) {
             if cluster.hosts().all(|other| other == host || cluster.node_name(other) != old.name) {
                 successors.insert(old.name.clone(), current.name.clone());

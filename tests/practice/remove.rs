@@ -218,3 +218,22 @@ fn an_addition_completes_calicos_files_after_an_abandoned_removal() {
         }
     });
 }
+
+#[test]
+fn a_dead_master_is_removed_with_the_node_of_its_former_name() {
+    in_still_time(async {
+        let desk = TestCluster::new("dead-master");
+        desk.practice.with(|world| {
+            let nodes = &mut world.kube.stores.values_mut().next().unwrap().nodes;
+            let own = nodes.get_mut("master03").unwrap();
+            // The node controller has noticed that the host is down.
+            own.silent_since = None;
+            let mut former = own.clone();
+            former.name = "former".into();
+            nodes.insert(former.name.clone(), former);
+        });
+        super::kubeadm_steps::run_until(&desk, "kubeadm.files@master04").await;
+        let state = desk.state();
+        assert!(!state.contains_key("node master03") && !state.contains_key("node former"));
+    });
+}
