@@ -75,7 +75,7 @@ pub async fn check_with(
 
     // Such a file cannot be applied, but its cluster must still be checked, backed up and repaired.
     let mut checked = Box::pin(compare(&keeping(file, &last), remote, once, &|_| ())).await;
-    checked.block(vec![entries::removes_all(first)]);
+    checked.block(vec![entries::removes_all(file, first)]);
     checked
 }
 

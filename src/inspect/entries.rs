@@ -60,15 +60,24 @@ pub(super) async fn last_to_leave(cluster: &Cluster, remote: &Reader) -> Vec<Nod
     last
 }
 
-pub(super) fn removes_all(old: &Node) -> Finding {
+pub(super) fn removes_all(file: &Cluster, old: &Node) -> Finding {
+    let host = old.name.plain();
+    let fix = if file.takes_name(old).is_some() {
+        tr!(
+            "Give the new master a name other than {host}, and delete `remove: true` from the old entry. Until then, banister cannot maintain the cluster with this file. Remove the old master in a second run.",
+            host
+        )
+    } else {
+        tr!(
+            "Delete `remove: true` from the entry of {host}. To replace it, add the new masters first, and remove it in a second run.",
+            host
+        )
+    };
     let finding = Finding::block(
         None,
         trs!("the cluster file removes all existing masters"),
         trs!("banister adds masters to a running cluster, and copies files from one of its masters."),
-        tr!(
-            "Delete `remove: true` from the entry of {host}. To replace it, add the new masters first, and remove it in a second run.",
-            host = old.name.plain()
-        ),
+        fix,
     );
     Finding { code: Code::ClusterOrder, ..finding }
 }

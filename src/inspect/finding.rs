@@ -119,6 +119,11 @@ impl Finding {
         self.code == Code::HostNoAnswer && self.host.is_none()
     }
 
+    /// Whether it says that the cluster file removes all masters. That only prevents applying the file.
+    pub fn is_about_removing_all(&self) -> bool {
+        self.code == Code::ClusterOrder && self.host.is_none()
+    }
+
     /// Host and description, in one clean line.
     pub fn headline(&self) -> String {
         let host = self.host.as_ref().map(|host| format!("{host}: ")).unwrap_or_default();

@@ -353,7 +353,7 @@ impl Procedure for Repair {
     fn offer(&self, now: &Situation) -> Offer {
         let findings = &now.observed.findings;
         let verdict = match findings.iter().filter(|finding| finding.is_repairable()).count() {
-            0 if findings.iter().any(|one| one.severity == Severity::Block) => {
+            0 if findings.iter().any(|one| one.severity == Severity::Block && !one.is_about_removing_all()) => {
                 Verdict::No(tr!("blocked: fix the first finding above"))
             }
             0 => Verdict::No(tr!("not needed: nothing to repair")),

@@ -138,6 +138,7 @@ pub(super) fn prevents_restarts(finding: &Finding) -> bool {
         matches!(finding.code, Code::CertExpiresSoon | Code::CaRotation | Code::CaKeyMissing | Code::EtcdDatabaseFull);
     finding.severity == Severity::Block
         && !is_harmless
+        && !finding.is_about_removing_all()
         && !finding.code.is_of_backup()
         && !Code::CLOCKS.contains(&finding.code)
 }

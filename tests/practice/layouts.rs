@@ -7,6 +7,7 @@ use banister::{
     engine::{Phase, event::Outcome},
     inspect::{Code, FlagSource, Severity},
     practice::units::{daemon_reload, systemctl},
+    procedures::{Extend, Goal, Repair},
     remote::{op::UnitVerb, script::processes::Program},
 };
 
@@ -184,9 +185,16 @@ fn the_only_master_cannot_be_replaced_in_one_run() {
     in_still_time(async {
         let mut scenario = shapes::scenario("1+1 3.4.23");
         scenario.cluster["masters"][0]["remove"] = true.into();
-        let observed = TestCluster::of(&scenario, SPEED).look().await.observed;
+        let desk = TestCluster::of(&scenario, SPEED);
+        let observed = desk.look().await.observed;
         let blockers = observed.findings.iter().filter(|finding| finding.severity == Severity::Block);
         let codes: Vec<_> = blockers.map(|finding| finding.code).collect();
         assert_eq!(codes, [Code::ClusterOrder], "{:#?}", observed.findings);
+
+        // The cluster can still be maintained.
+        for goal in [Goal::from(Repair::default()), Extend::default().into()] {
+            let blockers = Box::pin(desk.examine(&goal)).await.0.observed.blocking();
+            assert!(blockers.iter().all(|finding| finding.code != Code::ClusterOrder), "{blockers:#?}");
+        }
     });
 }

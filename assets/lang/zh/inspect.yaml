@@ -272,6 +272,7 @@
 "banister adds masters to a running cluster, and copies files from one of its masters.": "banister 向运行中的集群添加 master，并从其中一个 master 复制文件。"
 "the cluster file removes all existing masters": "集群文件移除了集群现有的全部 master"
 "Delete `remove: true` from the entry of {host}. To replace it, add the new masters first, and remove it in a second run.": "从 {host} 的条目中删除 `remove: true`。如需替换它，先添加新的 master，再在另一个任务中移除它。"
+"Give the new master a name other than {host}, and delete `remove: true` from the old entry. Until then, banister cannot maintain the cluster with this file. Remove the old master in a second run.": "为新 master 换一个不同于 {host} 的名称，并从旧条目中删除 `remove: true`。在此之前，banister 无法用这个文件维护集群。之后再在另一个任务中移除旧 master。"
 "Compare the names and addresses in the cluster file with `etcdctl member list`, and correct the file.": "对照 `etcdctl member list` 检查集群文件中的名称和地址，并改正该文件。"
 "Do not add masters. Back up the data directories, find the member whose data differs, and replace it. Then run `etcdctl alarm disarm`.": "不要添加 master。备份各成员的数据目录，找出数据不一致的成员并替换它，然后执行 `etcdctl alarm disarm`。"
 "Look up the alarm in etcd's documentation and fix the cause. Run `etcdctl alarm disarm` only if `etcdctl alarm list` shows no CORRUPT: it clears all alarms.": "查阅 etcd 文档并修复原因。`etcdctl alarm disarm` 会解除所有告警，先用 `etcdctl alarm list` 确认没有 CORRUPT，再执行。"

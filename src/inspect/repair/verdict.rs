@@ -53,6 +53,7 @@ pub fn problems(Checked { cluster, observed, .. }: &Checked) -> Vec<&Finding> {
             // It is only a warning while lost masters wait for their removal, as they do after a restore.
             Code::TransitionUnfinished if finding.remedy == Some(Remedy::ExtendCas) => true,
             _ if matches!(role, Some(Role::New | Role::Removed)) || finding.severity == Severity::Info => false,
+            _ if finding.is_about_removing_all() => false,
             // No stage corrects a clock, and what a wrong one breaks has its own findings.
             Code::HostClock => false,
             code if code.is_of_backup() => finding.remedy == Some(Remedy::Restore),
