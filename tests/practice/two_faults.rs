@@ -6,7 +6,7 @@ use banister::{
     cluster::Role,
     engine::Outcome,
     practice::{Fault, Scenario},
-    procedures::{Masters, Repair},
+    procedures::{Masters, Renew, Repair},
 };
 
 use super::restore::{
@@ -64,6 +64,14 @@ async fn one_repair_renews_expired_certificates_and_frees_a_full_etcd() {
     outage.has_referee = false;
     outage.run_all(Repair::default()).await.ends(Outcome::Done).says("renew the certificates; free up space");
     assert!(outage.desk.members().await.alarms.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_result_of_a_renewal_says_that_a_full_etcd_got_no_snapshot() {
+    let scenario = Scenario { keys: 20, certificates_last: Some(365), ..Scenario::find("full-etcd").unwrap() };
+    let mut outage = Outage::of(&scenario);
+    outage.has_referee = false;
+    outage.run_all(Renew::default()).await.ends(Outcome::Done).says("no snapshot was taken");
 }
 
 #[tokio::test(start_paused = true)]

@@ -193,6 +193,12 @@ impl StepOn<Cluster> for Snapshot {
 /// The snapshot after a renewal of expired certificates. No later step needs it, so a full etcd does not stop the run.
 pub struct AfterRenewal;
 
+fn why_omitted(seen: &SnapshotState) -> Option<String> {
+    let alarms = &seen.members.alarms;
+    (seen.snapshot.is_none() && !alarms.is_empty() && alarms.iter().all(Alarm::is_no_space))
+        .then(|| tr!("no snapshot was taken, because etcd is full; take a backup after `banister defrag`"))
+}
+
 impl StepOn<Cluster> for AfterRenewal {
     const ABOUT: &'static About = &ABOUT;
     type State = SnapshotState;
@@ -202,13 +208,11 @@ impl StepOn<Cluster> for AfterRenewal {
     }
 
     fn probe(&self, cx: &Ctx, cluster: &Cluster, seen: &Self::State) -> Probe {
-        let alarms = &seen.members.alarms;
-        if seen.snapshot.is_none() && !alarms.is_empty() && alarms.iter().all(Alarm::is_no_space) {
-            return Probe::Done(tr!(
-                "no snapshot was taken, because etcd is full; take a backup after `banister defrag`"
-            ));
-        }
-        Snapshot.probe(cx, cluster, seen)
+        why_omitted(seen).map_or_else(|| Snapshot.probe(cx, cluster, seen), Probe::Done)
+    }
+
+    fn tasks(&self, seen: &Self::State) -> Vec<String> {
+        Vec::from_iter(why_omitted(seen))
     }
 
     async fn preview(&self, cx: &Ctx, cluster: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
