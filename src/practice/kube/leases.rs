@@ -43,10 +43,10 @@ fn lease(world: &mut World, etcd: u64, name: &str, host: &HostName, is_alive: bo
 /// The Lease of a component, if one of its processes works. The first of them is the leader.
 pub(super) fn of_leader(world: &mut World, etcd: u64, name: &str) -> Option<Value> {
     let now = world.clock.now();
-    let is_elected = !world.kube.without_leader.contains(name);
-    let leads = |process: &&Process| is_elected && process.program() == name && process.serves(now);
+    let leads = |process: &&Process| process.program() == name && process.serves(now);
     let host = world.kube.processes.iter().find(leads)?.host.clone();
-    lease(world, etcd, name, &host, true)
+    let is_elected = !world.kube.without_leader.contains(name);
+    lease(world, etcd, name, &host, is_elected)
 }
 
 pub(super) fn of_leaders(world: &mut World, etcd: u64) -> Vec<Value> {

@@ -134,9 +134,10 @@ async fn as_before(desk: &TestCluster, stage: &Stage) -> Vec<String> {
         .into_iter()
         // systemd has heard of units that were started.
         .filter(|d| !(d.contains(" unit ") && d.contains(": None → Some(")))
-        // Pods that have started with etcd end in the undo of kubelet's start. Their empty data directory stays.
+        // The undo of kubelet's start ends the pods and deletes the Node that came with etcd. The empty data directory stays.
         .filter(|d| {
-            !(stage.step.starts_with("kubeadm.etcd") && (d.starts_with("pod ") || d.contains(":/var/lib/etcd: ")))
+            let is_kubelets = ["pod ", "node master04", "kubelet of master04"].iter().any(|start| d.starts_with(start));
+            !(stage.step.starts_with("kubeadm.etcd") && (is_kubelets || d.contains(":/var/lib/etcd: ")))
         })
         // An undo of phase 3 also removes the files that kubelet created in its directory.
         .filter(|d| !(d.contains(":/var/lib/kubelet/") && d.contains(": None → Some(")));
