@@ -54,6 +54,7 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
       - run: BANISTER_RENDERED_SCRIPTS="$RUNNER_TEMP/scripts" cargo test --locked
+      - run: tests/ignored main gate | xargs cargo test --locked --test main -- --ignored --exact
       - run: .ci/shellcheck "$RUNNER_TEMP/scripts"
 
   audit:

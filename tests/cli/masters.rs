@@ -24,6 +24,7 @@ fn a_dead_master_is_removed_from_a_script() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_running_master_is_removed_from_a_practice_cluster() {
     let out = exits(&Home::new(), "remove practice:no-backup master03 --no-tui --auto-approve all", 0).out;
     assert_has(&out, &["master.retire@master03: done", "can lose 0 of 2 masters"]);

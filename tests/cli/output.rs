@@ -3,6 +3,7 @@
 use super::shell::{Home, assert_has, exits};
 
 #[test]
+#[ignore = "gate"]
 fn a_dry_run_prints_the_plan_and_writes_nothing_even_if_all_is_approved() {
     let home = Home::new();
     for (command, step) in [
@@ -56,6 +57,7 @@ fn a_missing_report_is_a_message_and_not_data() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_repair_ends_with_its_result_and_what_to_do_next() {
     let out = exits(&Home::new(), "repair practice:lost-quorum --no-tui --auto-approve all", 0).out;
     assert_has(&out, &["the repair is complete", "[next] completed stages of this repair"]);

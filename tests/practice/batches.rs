@@ -99,6 +99,7 @@ fn each_command_refuses_a_bad_limit() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_failure_stops_the_later_batches_of_a_run_and_of_its_undo() {
     in_still_time(async {
         let desk = desk(&Scenario::find("etcd-3.4").unwrap());

@@ -142,6 +142,7 @@ async fn data_and_last_replicas_are_evicted_only_by_choice() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn the_last_replica_stays_until_another_one_is_ready() {
     let mut outage = removal();
     run_pods(&outage, [pod("web-1", LEAVING), pod("web-2", LEAVING)]);

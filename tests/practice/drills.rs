@@ -250,6 +250,7 @@ async fn recovers(drill: &Drill, desk: &TestCluster) -> bool {
 macro_rules! each {
     ($($test:ident $name:literal)*) => {
         $(#[tokio::test(start_paused = true)]
+        #[ignore = "gate"]
         async fn $test() {
             assert!(drilled($name, Layout::HandBuilt).await | drilled($name, Layout::Kubeadm).await);
         })*
@@ -300,6 +301,7 @@ each! {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn copied_keys_help_only_after_a_restart_of_any_kind() {
     let drill = drill("service-account-keys");
     let desk = begun(&drill);
@@ -381,6 +383,7 @@ async fn a_file_fixed_by_hand_and_a_restart_cure_the_typo_too() {
 
 /// Not `unit-fails` and `stuck-learner`: their faults do not exist until a new member starts.
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn the_check_lists_the_cause_of_a_drill_first() {
     let causes = [
         ("host-down", "host.no-answer"),

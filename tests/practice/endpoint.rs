@@ -189,6 +189,7 @@ fn a_new_endpoint_is_undone_and_a_living_master_leaves_only_without_it() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_worker_without_a_login_is_named_and_gets_the_endpoint_later() {
     in_still_time(async {
         let mut desk = with_dead_endpoint().await;
@@ -211,6 +212,7 @@ fn a_worker_without_a_login_is_named_and_gets_the_endpoint_later() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_new_master_at_the_same_address_brings_back_the_untouched_workers() {
     for (version, has_setting) in [("v1.36.3", true), ("v1.24.3", false)] {
         in_still_time(async {

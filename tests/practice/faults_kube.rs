@@ -75,6 +75,7 @@ fn apiservers(desk: &TestCluster) -> usize {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn kubelet_name_wrong() {
     let fault = Fault::KubeletName { host: "master04".into() };
     let sees = ["would register as old-master04, not as master04.example.com", "hostname-override"];
@@ -98,6 +99,7 @@ async fn kubelet_name_of_an_existing_master_wrong() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn stray_file_in_manifests() {
     let fault = Fault::StrayManifest { host: "master02".into() };
     let sees = ["/etc/kubernetes/manifests/kube-apiserver.json.bak must not be in", "move it to another directory"];
@@ -105,6 +107,7 @@ async fn stray_file_in_manifests() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn nginx_config_refused() {
     let fault = Fault::NginxRefused { host: "node01".into() };
     let sees = ["nginx: [emerg] unknown directive \"stream\"", "node01"];
@@ -120,6 +123,7 @@ async fn nginx_config_refused() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn service_account_keys_differ() {
     let fault = Fault::ServiceAccountKeys { host: "master02".into() };
     let sees = ["service-account signing key (/etc/kubernetes/pki/sa.key) differs on master02", "intermittent errors"];
@@ -127,6 +131,7 @@ async fn service_account_keys_differ() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn encryption_config_differs() {
     let fault = Fault::EncryptionDiffers { host: "master02".into() };
     let sees = ["encryption config (/etc/kubernetes/encryption.yaml) differs on master02", "copy the right file"];
@@ -134,6 +139,7 @@ async fn encryption_config_differs() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn apiserver_certificate_lacks_an_address() {
     let fault = Fault::ApiserverSanMissing { host: "master02".into() };
     let sees = ["the apiserver on master02 is not healthy", "10.10.33.38"];
@@ -148,6 +154,7 @@ async fn apiserver_certificate_lacks_an_address() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn line_end_in_calicos_nodename() {
     let fault = Fault::NodenameNewline { host: "master02".into() };
     let sees = [
@@ -160,6 +167,7 @@ async fn line_end_in_calicos_nodename() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn what_the_run_itself_fixes() {
     let on = |host: &str| host.to_owned();
     let faults = [
@@ -277,6 +285,7 @@ async fn away(desk: &TestCluster, times: usize) -> (crate::support::harness::Ran
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_worker_that_is_away_for_a_moment_after_the_work_is_no_reason_to_take_it_back() {
     let desk = TestCluster::new("etcd-3.4");
     let (ran, looks) = away(&desk, 1).await;
@@ -290,6 +299,7 @@ async fn a_worker_that_is_away_for_a_moment_after_the_work_is_no_reason_to_take_
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_worker_that_stays_away_after_the_work_fails_it() {
     let desk = TestCluster::new("etcd-3.4");
     let (ran, looks) = away(&desk, usize::MAX).await;

@@ -9,6 +9,7 @@ use super::matrix::in_still_time;
 use crate::support::harness::{SPEED, TestCluster};
 
 #[test]
+#[ignore = "gate"]
 fn a_new_master_joins_and_leaves_again() {
     in_still_time(async {
         let desk = TestCluster::new("kubeadm");
@@ -53,6 +54,7 @@ fn with_living_master() -> TestCluster {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_living_master_leaves_last_and_only_when_it_has_no_clients() {
     in_still_time(async {
         let desk = with_living_master();
@@ -117,6 +119,7 @@ fn a_key_that_only_the_dead_master_had_blocks_before_it_is_removed() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn etcd_restarts_for_its_list_only_on_request_and_with_quorum() {
     for (is_wanted, is_replaced) in [(false, true), (true, true), (true, false)] {
         in_still_time(async {

@@ -219,6 +219,7 @@ fn copies_of_admin_conf(desk: &TestCluster) -> Vec<PathBuf> {
 }
 
 #[test]
+#[ignore = "gate"]
 fn the_kubeconfig_of_a_killed_phase_goes_with_the_undo_or_the_next_run() {
     in_still_time(async {
         let desk = killed_in("control-plane-prepare certs").await;

@@ -69,6 +69,7 @@ pub async fn relocate(desk: &TestCluster, host: &str) {
 }
 
 #[test]
+#[ignore = "gate"]
 fn each_master_is_changed_at_its_own_paths() {
     in_still_time(async {
         // master04 replaces master01, and master02 is its source.

@@ -19,6 +19,7 @@ fn behind_link(host: &mut Host, path: &Path) -> PathBuf {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn links_stay_and_their_targets_are_changed_and_restored() {
     let desk = TestCluster::new("etcd-3.4");
     let etcd = desk.cluster().usual_layout().etcd.clone();

@@ -97,6 +97,7 @@ fn peak_of_report(changes: usize, format: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "gate"]
 fn ten_times_as_many_run_logs_need_the_same_memory() {
     for format in ["markdown", "json"] {
         let [few, many] = [15, 150].map(|changes| peak_of_report(changes, format));

@@ -28,6 +28,7 @@ fn remove_image(desk: &TestCluster) {
 }
 
 #[test]
+#[ignore = "gate"]
 fn each_fault_of_the_host_is_one_blocker_with_its_command() {
     type Case = (fn(&TestCluster), Code, [&'static str; 2]);
     let cases: [Case; 9] = [

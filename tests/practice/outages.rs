@@ -190,6 +190,7 @@ fn an_external_ca_blocks_neither_the_check_nor_a_removal() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn an_empty_voter_is_one_finding_and_rejoins() {
     in_still_time(async {
         let desk = cluster();

@@ -113,6 +113,7 @@ async fn finding(desk: &TestCluster, code: Code) -> Option<Finding> {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn inputs_beside_a_log_arrive_with_their_owners_and_names_and_leave_with_the_undo() {
     for layout in sample(LAYOUTS) {
         let desk = with_audit(layout).await;
@@ -143,6 +144,7 @@ async fn inputs_beside_a_log_arrive_with_their_owners_and_names_and_leave_with_t
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_backup_has_the_inputs_beside_a_log() {
     for layout in LAYOUTS {
         let desk = with_audit(layout).await;
@@ -154,6 +156,7 @@ async fn a_backup_has_the_inputs_beside_a_log() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn an_input_is_copied_if_it_is_mounted_by_itself_or_lies_among_the_manifests() {
     for path in [POLICY, "/tmp/policy", "/etc/kubernetes/manifests/policy.yaml"] {
         let desk = adding("kubeadm");

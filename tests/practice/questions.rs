@@ -10,6 +10,7 @@ use banister::{
 use crate::support::harness::TestCluster;
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn every_step_that_asks_has_a_question_and_what_is_worked_out_is_right() {
     let desk = TestCluster::new("etcd-3.4");
     let members = desk.members().await;

@@ -30,6 +30,7 @@ async fn certificates(desk: &TestCluster) -> BTreeMap<String, CertInfo> {
 }
 
 #[test]
+#[ignore = "gate"]
 fn all_certificates_are_new_and_have_the_same_keys_and_names() {
     in_still_time(async {
         for scenario in ["kubeadm", "kubespray", "kubekey", "kubeasz", "etcd-3.4"] {

@@ -67,6 +67,7 @@ fn with_broken(scenario: &str, hosts: &[&str], program: &str, file: &str) {
 }
 
 #[test]
+#[ignore = "gate"]
 fn an_etcd_that_cannot_start_is_named() {
     with_broken("kubeadm", &MASTERS, "etcd", "peer.key");
     with_broken("all-expired", &MASTERS, "etcd", "peer.key");
@@ -74,6 +75,7 @@ fn an_etcd_that_cannot_start_is_named() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn an_apiserver_that_cannot_start_is_named() {
     with_broken("kubeadm", &MASTERS[..1], "kube-apiserver", "sa.pub");
     with_broken("all-expired", &MASTERS, "kube-apiserver", "sa.pub");

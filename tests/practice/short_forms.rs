@@ -68,6 +68,7 @@ async fn steps_of(scenario: &str, goal: Goal) -> (Outage, Vec<PhasedStep>) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn every_change_of_the_main_procedures_has_valid_commands() {
     for (scenario, goal) in [
         ("etcd-3.4", Masters.into()),

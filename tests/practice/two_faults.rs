@@ -59,6 +59,7 @@ async fn a_minority_is_restored_at_the_old_addresses() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn one_repair_renews_expired_certificates_and_frees_a_full_etcd() {
     let mut outage = Outage::of(&Scenario { certificates_last: Some(365), ..Scenario::find("full-etcd").unwrap() });
     outage.has_referee = false;

@@ -119,6 +119,7 @@ impl Hook for Client {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_new_master_can_hold_the_address_and_an_undo_leaves_nothing() {
     for static_pods in [false, true] {
         in_still_time(async {
@@ -158,6 +159,7 @@ fn a_new_master_can_hold_the_address_and_an_undo_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn the_holder_hands_the_address_over_before_its_apiserver_stops() {
     for (programs, static_pods) in [(BOTH, false), (&[Program::Keepalived][..], true)] {
         in_still_time(async {
@@ -197,6 +199,7 @@ fn a_removal_is_undone_with_the_address() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_new_master_gets_the_address_of_a_dead_one_in_a_hand_built_cluster() {
     in_still_time(async {
         let mut dead = Scenario { virtual_ip: scenario(BOTH, false).virtual_ip, ..super::remove::scenario(true) };

@@ -22,6 +22,7 @@ fn assert_ends_early(ran: &Ran, component: &str, cause: &str) {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_new_apiserver_that_keeps_crashing_ends_the_wait() {
     in_still_time(async {
         let desk = TestCluster::new("kubeadm");

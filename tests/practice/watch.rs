@@ -128,6 +128,7 @@ async fn units_and_static_pods_of_a_host_are_followed_as_they_come_and_go() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "gate"]
 async fn nodes_are_asked_of_another_master_when_the_one_asked_before_is_gone() {
     let desk = TestCluster::new("etcd-3.4");
     let (to, mut arriving) = mpsc::unbounded_channel();

@@ -127,7 +127,7 @@ fn each_ignored_test_names_its_tier() {
     let attributes = code.lines().filter(|line| !line.trim_start().starts_with("//"));
     for found in attributes.filter_map(|line| reasons.captures(line)) {
         let reason = found.get(1).map_or("", |reason| reason.as_str());
-        assert!(reason.starts_with("release tier") || reason.starts_with("on request"), "{}", &found[0]);
+        assert!(["gate", "release tier", "on request"].iter().any(|tier| reason.starts_with(tier)), "{}", &found[0]);
     }
 }
 

@@ -1,4 +1,4 @@
-//! `cargo test` runs a sample of the cases that repeat one behavior on another cluster or at another moment. The release
+//! The gate runs a sample of the cases that repeat one behavior on another cluster or at another moment. The release
 //! tier sets `BANISTER_ALL_CASES`, and runs them all. Cases that each test a rule of their own are never sampled.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -18,7 +18,7 @@ pub fn sample<T>(cases: impl IntoIterator<Item = T>) -> Vec<T> {
     vec![cases.swap_remove(usize::try_from(hasher.finish() % cases.len() as u64).unwrap())]
 }
 
-/// Chooses between the value for `cargo test` and that for the release tier.
+/// Chooses between the value for the gate and that for the release tier.
 pub fn quick_or_full<T>(quick: T, full: T) -> T {
     if runs_all() { full } else { quick }
 }

@@ -90,6 +90,7 @@ fn without_backups(practice: &Practice) -> BTreeMap<String, String> {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_complete_run_is_undone() {
     in_still_time(async {
         for release in RELEASES {
@@ -105,6 +106,7 @@ fn a_complete_run_is_undone() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_stopped_run_continues_in_its_backup_directory_and_one_undo_reverses_both() {
     in_still_time(async {
         for release in RELEASES {

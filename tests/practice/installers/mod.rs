@@ -167,6 +167,7 @@ macro_rules! stories {
         mod $module {
             $(
                 #[tokio::test(start_paused = true)]
+                #[ignore = "gate"]
                 async fn $story() {
                     Box::pin(super::$story(super::Site::new(super::Layout::$layout))).await;
                 }
@@ -205,6 +206,7 @@ stories!(
 );
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn each_scenario_makes_its_change() {
     for (name, new, voters) in sample([
         ("kubespray", "master04", 3),

@@ -88,6 +88,7 @@ async fn change(outage: &mut Outage, goal: impl Into<Goal>) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn after_each_kind_of_change_a_live_key_is_only_on_the_hosts_that_use_it() {
     let outage = &mut cluster("kubeadm");
     let before = places(outage);

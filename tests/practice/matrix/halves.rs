@@ -45,6 +45,7 @@ fn lay(world: &mut World, from: &World, host: &str, path: &Path) {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_member_that_was_added_and_not_started() {
     for scenario in ["etcd-3.4", "etcd-3.3"] {
         goes_on(scenario, "etcd.join@master04", |world, _, desk| {
@@ -54,6 +55,7 @@ fn a_member_that_was_added_and_not_started() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_member_that_runs_and_no_boot_would_start() {
     for scenario in ["etcd-3.4", "etcd-3.3"] {
         goes_on(scenario, "etcd.conf", |world, _, desk| {

@@ -10,7 +10,7 @@
 //! Simulated time moves only when everything waits. So no case really waits, and none depends on the speed of the
 //! machine.
 //!
-//! `cargo test` runs a fixed sample: every fault at some operations, and each at other ones.
+//! The gate runs a fixed sample: every fault at some operations, and each at other ones.
 //! For all cases, use `tests/lab/run --on-request every_case`. `BANISTER_MATRIX=WORD,WORD` selects
 //! the cases with one of these words in their name.
 
@@ -143,7 +143,7 @@ fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage)
     for (first, strike) in strikes.iter().enumerate() {
         let of_stage = |s| (0..strike.times(s)).map(move |at| (s, *strike, at));
         let all: Vec<_> = stages.iter().filter(|s| of(s)).flat_map(of_stage).collect();
-        // A sample has each fault at least twice, if it can strike so often; `cargo test` has it once.
+        // A sample has each fault at least twice, if it can strike so often; that of the gate has it once.
         let most = if each > 1 { quick_or_full(1, usize::MAX) } else { usize::MAX };
         let each = each.min(all.len() / 2).max(1);
         let chosen: Vec<_> = all.into_iter().skip(first % each).step_by(each).collect();
@@ -196,6 +196,7 @@ fn cases_of(scenario: &str, strikes: &[Strike], each: usize, of: impl Fn(&Stage)
 }
 
 #[test]
+#[ignore = "gate"]
 fn whatever_happens_at_whichever_operation_the_next_run_ends_as_an_undisturbed_one() {
     cases_of("etcd-3.4", Strike::ALL, SAMPLE, |_| true);
 }
@@ -223,6 +224,7 @@ const WITHOUT_LEARNERS: [Strike; 8] = [
 ];
 
 #[test]
+#[ignore = "gate"]
 fn without_learners_too() {
     cases_of("etcd-3.3", &WITHOUT_LEARNERS, SAMPLE, of_etcd);
 }

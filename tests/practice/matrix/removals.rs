@@ -21,6 +21,7 @@ fn is_tested(stage: &Stage) -> bool {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_replacement_ends_as_an_undisturbed_one() {
     for scenario in sample(SCENARIOS) {
         cases_of(
@@ -33,6 +34,7 @@ fn a_replacement_ends_as_an_undisturbed_one() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_new_master_is_not_blocked_by_lists_that_are_shortened_halfway() {
     cases_of("living-first", &[Strike::KilledDuring], 1, |stage| stage.step == "leave.apiserver@master02");
 }

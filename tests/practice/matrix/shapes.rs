@@ -40,12 +40,13 @@ pub fn scenario(name: &str) -> Scenario {
 
 const STRIKES: [Strike; 4] = [Strike::KilledDuring, Strike::KilledFinishedAndTakenBack, Strike::Cut, Strike::Rebooted];
 
-/// The tests of `cargo test` share one shape, because each needs a run without faults to compare with.
+/// The tests of the gate share one shape, because each needs a run without faults to compare with.
 fn quick_shapes() -> Vec<&'static str> {
     quick_or_full(&SHAPES[..1], &SHAPES).to_vec()
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_cluster_of_any_size_ends_as_an_undisturbed_one_whatever_happens() {
     for (shape, strike) in quick_shapes().into_iter().zip(STRIKES) {
         cases_of(shape, &[strike], usize::MAX, |_| true);
@@ -61,6 +62,7 @@ fn every_case_of_any_size() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_cluster_of_any_size_is_as_before_once_its_new_masters_are_taken_back() {
     for shape in quick_shapes() {
         let end = &walked(shape).last().unwrap().after;

@@ -59,6 +59,7 @@ async fn fail_at_the_api(outage: &mut Outage) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn an_apiserver_that_was_never_ready_allows_the_return_to_the_previous_data() {
     for layout in sample(LAYOUTS) {
         let mut outage = Outage::new(layout);
@@ -75,6 +76,7 @@ async fn an_apiserver_that_was_never_ready_allows_the_return_to_the_previous_dat
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn an_apiserver_that_becomes_ready_late_ends_the_undo() {
     let mut outage = Outage::new("kubeadm");
     outage.lose_two();
@@ -98,6 +100,7 @@ async fn no_undo_follows_the_start_of_the_api() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn the_return_of_an_old_member_continues_after_a_kill() {
     for (layout, last) in [("kubeadm", "etcd member promote"), ("etcd-3.3", "etcd member add")] {
         let mut outage = Outage::new(layout);
@@ -157,6 +160,7 @@ macro_rules! killed {
     ($($name:ident $layout:literal $stride:literal)*) => {$(
         mod $name {
             #[tokio::test(start_paused = true)]
+            #[ignore = "gate"]
             async fn a_killed_run_continues_or_is_undone() {
                 super::kill_across_the_run($layout, $stride).await;
             }

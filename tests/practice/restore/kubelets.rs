@@ -66,6 +66,7 @@ async fn an_endpoint_that_includes_a_survivor_is_not_reported() {
 
 /// banister cannot know beforehand where an external load balancer will lead.
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn both_ways_to_finish_a_restore_with_a_silent_worker_succeed() {
     let ways: [fn(&Outage); 2] = [
         |outage| resolve_endpoint_to(outage, &["10.10.33.37"]),

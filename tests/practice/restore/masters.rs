@@ -118,6 +118,7 @@ fn roles(outage: &Outage) -> BTreeMap<String, String> {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_replacement_survives_the_restore_of_an_earlier_backup() {
     for layout in sample(LAYOUTS) {
         let mut story = Story::after_backup(layout).await;
@@ -132,6 +133,7 @@ async fn a_replacement_survives_the_restore_of_an_earlier_backup() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_new_master_has_its_role_before_the_scheduler_starts_and_another_machine_finishes() {
     for layout in sample(LAYOUTS) {
         let mut story = Story::after_backup(layout).await;
@@ -159,6 +161,7 @@ async fn a_new_master_has_its_role_before_the_scheduler_starts_and_another_machi
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn an_addition_survives_the_restore_of_an_earlier_backup() {
     for layout in sample(LAYOUTS) {
         let mut story = Story::after_backup(layout).await;
@@ -172,6 +175,7 @@ async fn an_addition_survives_the_restore_of_an_earlier_backup() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_removal_survives_the_restore_of_an_earlier_backup() {
     for layout in sample(LAYOUTS) {
         let mut story = Story::after_backup(layout).await;
@@ -203,6 +207,7 @@ async fn a_master_is_rebuilt_at_its_old_address_under_a_new_name() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_new_master_alone_recognizes_a_backup_from_before_a_rotation() {
     let mut story = Story::after_backup("kubeadm").await;
     story.outage.has_referee = false;

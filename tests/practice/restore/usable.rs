@@ -57,6 +57,7 @@ fn accepting(flaw: Flaw, restore: Restore) -> Restore {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_backup_from_before_a_rotation_brings_its_key_even_if_the_name_was_reused() {
     for name in ["key2", "key1"] {
         let mut outage = encrypted_cluster();

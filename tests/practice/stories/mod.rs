@@ -195,6 +195,7 @@ fn no_story_harms_a_cluster() {
 /// An add stops after its etcd phase. The next one has a further master, and is killed while it re-issues the first one's
 /// certificates.
 #[test]
+#[ignore = "gate"]
 fn a_killed_add_keeps_the_keys_of_a_master_that_has_joined() {
     let played = play(&generate::story(2322));
     assert!(played.wrong.is_none(), "{played}");
@@ -217,6 +218,7 @@ fn a_renewal_waits_for_a_stopped_restore() {
 /// An add stops when the new master has its manifests, but no certificate for its apiserver yet. The restore must not
 /// try to start that apiserver.
 #[test]
+#[ignore = "gate"]
 fn a_restore_leaves_a_half_installed_control_plane_alone() {
     let played = play(&generate::story(519));
     assert!(played.wrong.is_none() && played.has_restored(), "{played}");
@@ -226,6 +228,7 @@ fn a_restore_leaves_a_half_installed_control_plane_alone() {
 
 /// The only survivor has its manifests and certificates, but its kubelet has no configuration yet.
 #[test]
+#[ignore = "gate"]
 fn a_restore_does_not_start_on_a_master_whose_kubelet_cannot_start() {
     let played = play(&generate::story(1555));
     assert!(played.wrong.is_none() && played.to_string().contains("is not completely installed"), "{played}");
@@ -233,12 +236,14 @@ fn a_restore_does_not_start_on_a_master_whose_kubelet_cannot_start() {
 
 /// The endpoint's name resolves to the local apiserver on the old masters, but not on a master that was added later.
 #[test]
+#[ignore = "gate"]
 fn a_name_in_the_hosts_file_is_not_mistaken_for_a_load_balancer() {
     let played = play(&generate::story(1571));
     assert!(played.wrong.is_none() && played.commands[&2].must_succeed, "{played}");
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_master_that_was_reset_is_not_called_a_worker() {
     let played = play(&generate::story(751));
     assert!(played.wrong.is_none() && played.to_string().contains("from before it was reset"), "{played}");
@@ -246,6 +251,7 @@ fn a_master_that_was_reset_is_not_called_a_worker() {
 
 /// An old master returns while a restore is stopped, and its apiserver writes to the restored etcd.
 #[test]
+#[ignore = "gate"]
 fn the_undo_of_a_restore_keeps_what_clients_have_written() {
     let mut story = generate::story(1719);
     // This edit would leave only a removed master in the cluster file, which no longer has a certificate for etcd.
@@ -255,6 +261,7 @@ fn the_undo_of_a_restore_keeps_what_clients_have_written() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_stopped_join_continues_in_a_run_that_removes_its_source_master() {
     let played = play(&generate::story(355));
     assert!(played.wrong.is_none() && played.commands[&20].must_succeed, "{played}");
@@ -262,6 +269,7 @@ fn a_stopped_join_continues_in_a_run_that_removes_its_source_master() {
 
 /// The certificate in the issuing directory has all SANs from an earlier add, but has expired since.
 #[test]
+#[ignore = "gate"]
 fn an_expired_certificate_is_not_rolled_out_to_the_apiservers() {
     let played = play(&generate::story(1791));
     assert!(played.wrong.is_none() && played.commands[&24].must_succeed, "{played}");
@@ -274,12 +282,14 @@ fn advice_begins_with_what_would_block_its_command() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_stopped_join_continues_after_kubeadm_has_replaced_the_key_of_the_administrator() {
     let played = play(&generate::story(250));
     assert!(played.wrong.is_none() && played.commands[&10].must_succeed, "{played}");
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_renewal_during_a_stopped_join_can_be_undone_after_the_join() {
     let played = play(&generate::story(637));
     assert!(
@@ -290,6 +300,7 @@ fn a_renewal_during_a_stopped_join_can_be_undone_after_the_join() {
 
 /// The endpoint's name has two addresses, and both belong to lost masters.
 #[test]
+#[ignore = "gate"]
 fn a_restore_does_not_wait_for_kubelets_that_know_only_lost_masters() {
     let played = play(&generate::story(607));
     assert!(played.wrong.is_none() && played.has_restored(), "{played}");
@@ -303,22 +314,26 @@ fn assert_harmless(seeds: &[u64]) {
 }
 
 #[test]
+#[ignore = "gate"]
 fn maintenance_works_with_a_cluster_file_that_removes_all_masters() {
     assert_harmless(&[8258, 8399, 8709]);
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_master_with_a_node_under_its_former_name_can_be_renewed_and_removed() {
     assert_harmless(&[8098, 8435]);
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_worker_that_was_left_out_of_a_scale_out_catches_up() {
     assert_harmless(&[8370]);
 }
 
 /// The removal has already taken a master out of the proxies, and the cluster file now keeps that master.
 #[test]
+#[ignore = "gate"]
 fn a_master_can_be_added_after_an_abandoned_removal() {
     for (seed, addition) in sample([(930, 2), (6049, 7)]) {
         let played = play(&generate::story(seed));
@@ -328,33 +343,39 @@ fn a_master_can_be_added_after_an_abandoned_removal() {
 }
 
 #[test]
+#[ignore = "gate"]
 fn an_extension_replaces_all_generations_of_a_certificate_after_a_killed_renewal() {
     assert_harmless(&[8430]);
 }
 
 #[test]
+#[ignore = "gate"]
 fn an_undo_keeps_the_files_of_a_manually_joined_master_whose_apiserver_is_down() {
     assert_harmless(&[8591]);
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_restore_finishes_although_a_worker_cannot_report() {
     assert_harmless(&[9151, 9419]);
 }
 
 #[test]
+#[ignore = "gate"]
 fn the_last_master_in_the_endpoints_name_is_not_removed_after_an_abandoned_removal() {
     let played = play(&generate::story(9117));
     assert!(played.wrong.is_none() && played.to_string().contains("points only to master01"), "{played}");
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_restore_does_not_recommend_a_repair_for_a_returned_master_with_expired_certificates() {
     assert_harmless(&[1251]);
 }
 
 /// One jump host begins an addition. The other one finishes it, and rolls back its own part.
 #[test]
+#[ignore = "gate"]
 fn an_addition_continues_after_its_later_part_was_rolled_back() {
     let mut story = generate::story(1473);
     story.events.truncate(13);
@@ -366,6 +387,7 @@ fn an_addition_continues_after_its_later_part_was_rolled_back() {
 
 /// A killed restore has parked the manifest of an etcd that is still running.
 #[test]
+#[ignore = "gate"]
 fn a_backup_finds_etcdctl_in_a_pod_without_a_manifest() {
     let played = play(&generate::story(339));
     assert!(played.wrong.is_none() && played.commands[&21].ended.ending != Ending::Failed, "{played}");
@@ -381,6 +403,7 @@ fn a_restore_finishes_beside_a_master_that_neither_the_cluster_file_nor_the_data
 }
 
 #[test]
+#[ignore = "gate"]
 fn an_expired_leftover_of_a_join_does_not_block_the_cluster_file() {
     assert_harmless(&[3273]);
 }

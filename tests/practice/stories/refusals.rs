@@ -39,12 +39,14 @@ fn assert_advice_works_in(mut story: super::events::Story, refused: usize, reaso
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_repair_works_without_a_half_added_master_whose_certificates_have_expired() {
     let advice = [Event::Change(Which::First, Change::Dies(Master(4))), run(Verb::Transition(Transition::Repair))];
     assert_advice_works(911, 13, "master04: the certificate", &advice);
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_master_that_returns_after_a_restore_with_expired_certificates_is_wiped_and_added_again() {
     let reset = |master| Event::Change(Which::First, Change::Reset(Master(master)));
     let advice = [reset(2), reset(4), run(Verb::Apply(vec![Edit::Remove(Master(3))]))];
@@ -57,6 +59,7 @@ fn a_master_that_returns_after_a_restore_with_expired_certificates_is_wiped_and_
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_master_whose_addition_was_finished_with_kubeadm_is_removed_instead_of_rolled_back() {
     let removal = run(Verb::Apply(vec![Edit::Remove(Master(2)), Edit::Remove(Master(3))]));
     assert_advice_works(2797, 5, "nothing was rolled back: master02 is a voter", &[removal]);
@@ -64,6 +67,7 @@ fn a_master_whose_addition_was_finished_with_kubeadm_is_removed_instead_of_rolle
 
 /// The first master has a new key, and becomes the source of the addition when its removal is abandoned.
 #[test]
+#[ignore = "gate"]
 fn an_unfinished_addition_continues_once_the_issuing_directory_has_the_key_in_use() {
     let update = Event::Change(Which::First, Change::UpdatesIssuingDirectory(Master(1)));
     let reason = "master01: /opt/kubernetes/pki/apiserver.pem does not match the key in use";
@@ -71,6 +75,7 @@ fn an_unfinished_addition_continues_once_the_issuing_directory_has_the_key_in_us
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_new_master_whose_certificates_have_expired_since_a_stopped_join_is_reset_and_added() {
     for (seed, refused, new) in [(4443, 19, Master(4)), (4482, 10, Master(3))] {
         let advice = [Event::Change(Which::First, Change::Reset(new)), run(Verb::Apply(Vec::new()))];
@@ -81,6 +86,7 @@ fn a_new_master_whose_certificates_have_expired_since_a_stopped_join_is_reset_an
 /// The snapshot is older than a renewal, so the restore updates Calico's Secret after the API has started. A rollback of
 /// that step would give Calico an outdated certificate.
 #[test]
+#[ignore = "gate"]
 fn the_steps_after_the_start_of_a_restored_api_are_not_rolled_back_from_any_jump_host() {
     let restore = command(Verb::Restore { overwrite: Overwrite::Never, source: Source::Unnamed });
     for first in [JumpHost::A, JumpHost::B] {
@@ -100,6 +106,7 @@ fn the_steps_after_the_start_of_a_restored_api_are_not_rolled_back_from_any_jump
 }
 
 #[test]
+#[ignore = "gate"]
 fn a_renewal_says_that_it_has_skipped_a_master_that_is_being_removed() {
     let mut story = generate::story(339);
     let removal = Command { end: End::AtQuestion(0), ..command(Verb::Apply(vec![Edit::Remove(Master(3))])) };

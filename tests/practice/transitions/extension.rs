@@ -10,6 +10,7 @@ use super::{CA, MASTERS, assert_survives_a_reboot, certs, cluster, cluster_of, f
 use crate::support::sample::sample;
 
 #[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn all_copies_get_the_later_expiry_despite_crashes() {
     let mut outage = cluster("ca-expiring");
     let findings = Box::pin(outage.session().check()).await.observed.findings.clone();
