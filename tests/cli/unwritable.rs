@@ -36,7 +36,9 @@ fn lost_output_is_an_error_but_a_closed_pipe_is_not() {
         let (code, err) = with_output(&home, line, full_disk());
         assert_eq!(code, Some(1), "{line}: {err}");
         assert_has(&err, &["cannot write to standard output: No space left on device"]);
-        let (code, err) = with_output(&home, line, std::io::pipe().unwrap().1);
+        let (reader, closed) = std::io::pipe().unwrap();
+        drop(reader);
+        let (code, err) = with_output(&home, line, closed);
         assert!(code == Some(0) && !err.contains("banister:"), "{line}: {code:?} {err}");
     }
 }
