@@ -82,3 +82,19 @@ fn with_kubeadm() {
 fn with_etcd_3_7() {
     on_kubeadm("1.37");
 }
+
+/// A removal needs writes, so the other two members are defragmented first.
+#[test]
+#[ignore = "release tier"]
+fn with_a_dead_master() {
+    let lab = Lab::fresh(&["--etcd", "3.5.16", "--bare", "0", "--workers", "0"]);
+    let desk = Desk::new();
+    set_quota(&lab, &desk, &lab.all_masters());
+    writer::fill(&lab);
+    lab.lab(["kill", "master03"]);
+    desk.run(&DEFRAG, &lab.cluster_file()).with_code(0).saying("master03 was down and was not defragmented");
+    for host in &lab.masters[..2] {
+        assert_eq!(lab.etcdctl_on(host, &["alarm", "list"]).trim(), "");
+        assert_eq!(lab.etcdctl_on(host, &["put", "/after-defrag", &host.name]).trim(), "OK");
+    }
+}
