@@ -42,7 +42,7 @@ impl Fault {
             Self::ReadOnly { .. } => host.files.read_only = on,
             Self::PackagesLocked { .. } => host.packages_locked = on,
             Self::ClockOff { seconds, .. } => {
-                host.clock.error = jiff::SignedDuration::from_secs(if on { *seconds } else { 0 })
+                host.clock.error = jiff::SignedDuration::from_secs(if on { *seconds } else { 0 });
             }
             Self::UnitFails { .. } => host.broken = on.then(|| broken_unit(cluster)),
             Self::MemberDown { .. } | Self::DataLost { .. } => {
