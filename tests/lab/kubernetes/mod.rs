@@ -41,22 +41,34 @@ fn scales_out(lab: &Lab, desk: &Desk) {
 }
 
 #[test]
+#[ignore = "release tier"]
 fn three_masters_become_five_on_the_screens() {
     scales_out(&Lab::kubernetes(3, 2, 2), &Desk::new());
 }
 
-#[test]
-#[ignore = "release tier"]
-fn three_masters_become_five_with_etcd_3_2() {
-    let lab = Lab::fresh(&["--kube", "--etcd", "3.2.20"]);
+/// Adds two masters without the terminal UI. etcd loses no write, and a second run has nothing to do.
+fn becomes_five(lab: &Lab) {
     let desk = Desk::new();
-    let writer = Writer::start(&lab);
+    let writer = Writer::start(lab);
     desk.add_all(&lab.cluster_file(), "all").with_code(0);
     let acknowledged = writer.end();
     lab.check(5);
-    acknowledged.assert_on_each(&lab, &lab.all_masters());
-    know_the_new_member(&lab);
-    assert_nothing_left_by(&lab, &desk, || desk.add_all(&lab.cluster_file(), "all"));
+    acknowledged.assert_on_each(lab, &lab.all_masters());
+    know_the_new_member(lab);
+    assert_nothing_left_by(lab, &desk, || desk.add_all(&lab.cluster_file(), "all"));
+}
+
+/// The scale-out of the gate. It has one worker, because each host takes processor time from the five control planes.
+#[test]
+fn three_masters_become_five() {
+    becomes_five(&Lab::kubernetes(3, 2, 1));
+}
+
+/// The original runbook has this version of etcd.
+#[test]
+#[ignore = "release tier"]
+fn three_masters_become_five_with_etcd_3_2() {
+    becomes_five(&Lab::fresh(&["--kube", "--etcd", "3.2.20"]));
 }
 
 #[test]
