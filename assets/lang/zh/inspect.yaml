@@ -536,7 +536,7 @@
 "evicting pod {pod} leaves the data of its local volume {volume} behind on this node": "驱逐 Pod {pod} 后，其本地卷 {volume} 的数据会留在该节点上"
 "pod {pod} is the only ready replica, so its application is down until it runs elsewhere": "Pod {pod} 是唯一就绪的副本，在它于其他节点运行之前，应用不可用"
 "no remaining node admits pod {pod}, so an eviction takes its application down": "其余节点都无法运行 Pod {pod}，驱逐会导致应用停止"
-"Removing this master drains its node. banister evicts such a pod only if you choose that.": "移除这台 master 需要腾空其节点。只有经你选择，banister 才会驱逐这类 Pod。"
+"Removing this master removes its pods. banister evicts such a pod only if you choose that.": "移除这台 master 会同时移除其上的 Pod。只有经你选择，banister 才会驱逐这类 Pod。"
 "Move the application and its data to another node, then run again. To accept the eviction, add `--evict {pod}`, or confirm it in the terminal UI.": "将应用及其数据迁移到其他节点，然后重新运行。如果接受驱逐，添加 `--evict {pod}`，或在终端界面中确认。"
 "Budget {other} also selects this pod, and the API never evicts a pod with two budgets.": "干扰预算 {other} 也选中了该 Pod，而 API 不会驱逐同时属于两个预算的 Pod。"
 "Delete one of the budgets, or narrow its selector with `{command}`. Then run again.": "删除其中一个预算，或用 `{command}` 缩小其选择算符的范围，然后重新运行。"

@@ -38,7 +38,7 @@ pub fn unchosen(host: &HostName, losses: &[&Loss]) -> Vec<Finding> {
         let finding = Finding::block(
             Some(host),
             loss.sentence(),
-            trs!("Removing this master drains its node. banister evicts such a pod only if you choose that."),
+            trs!("Removing this master removes its pods. banister evicts such a pod only if you choose that."),
             tr!(
                 "Move the application and its data to another node, then run again. To accept the eviction, add \
                  `--evict {pod}`, or confirm it in the terminal UI.",

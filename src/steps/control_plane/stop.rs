@@ -21,6 +21,8 @@ pub struct ControlPlane {
     units: Vec<String>,
     /// Whether its apiserver runs.
     runs: bool,
+    /// Whether its apiserver runs in a container that no kubelet would stop.
+    is_orphaned: bool,
 }
 
 impl StepOn<Node> for Stop {
@@ -31,7 +33,7 @@ impl StepOn<Node> for Stop {
         let components = read_running(&cx.remote, &node.name).await?;
         let runs = |program| components.iter().any(|component| component.program == program);
         if !is_ours(cx, node).await? {
-            return Ok(ControlPlane { manifests: Vec::new(), units: Vec::new(), runs: false });
+            return Ok(ControlPlane { manifests: Vec::new(), units: Vec::new(), runs: false, is_orphaned: false });
         }
         let mut units = Vec::new();
         for unit in cx.layout(node).kube.units.control_plane() {
@@ -42,7 +44,12 @@ impl StepOn<Node> for Stop {
         }
         // Without a kubelet, a manifest has no effect. Then the next step ends the containers.
         if !runs(Program::Kubelet) {
-            return Ok(ControlPlane { manifests: Vec::new(), units, runs: false });
+            return Ok(ControlPlane {
+                manifests: Vec::new(),
+                units,
+                runs: false,
+                is_orphaned: runs(Program::Apiserver),
+            });
         }
         let is_used = |path: &PathBuf| {
             components.iter().any(|c| c.program != Program::Etcd && c.runs == Runs::StaticPod(path.clone()))
@@ -65,12 +72,14 @@ impl StepOn<Node> for Stop {
             .map(|file| file.path)
             .filter(|path| is_used(path) || defining.contains(path) || is_named(path))
             .collect();
-        Ok(ControlPlane { manifests, units, runs: runs(Program::Apiserver) })
+        Ok(ControlPlane { manifests, units, runs: runs(Program::Apiserver), is_orphaned: false })
     }
 
-    fn probe(&self, _: &Ctx, _: &Node, ControlPlane { manifests, units, runs }: &Self::State) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Node, ControlPlane { manifests, units, runs, is_orphaned }: &Self::State) -> Probe {
         if *runs || !manifests.is_empty() || !units.is_empty() {
             Probe::Todo(tr!("its control plane is still running"))
+        } else if *is_orphaned {
+            Probe::Done(tr!("its kubelet is stopped, so the next step ends the containers of its control plane"))
         } else {
             Probe::Done(tr!("no control plane is running on this host"))
         }

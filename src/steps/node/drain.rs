@@ -131,6 +131,8 @@ impl StepOn<Node> for Drain {
             Probe::Blocked(blockers)
         } else if seen.gets_pods || !seen.pods.leaving.is_empty() {
             Probe::Todo(trs!("its node is not drained yet").into())
+        } else if !seen.stranded.is_empty() {
+            Probe::Done(trs!("its node is not Ready and cannot be drained, so its pods are deleted with it").into())
         } else {
             Probe::Done(trs!("no pods need to be evicted").into())
         }
