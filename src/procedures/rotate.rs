@@ -178,7 +178,7 @@ impl Rotate {
     fn with_warning(&self, mut transition: Transition) -> Transition {
         if self.round.is_none() && planned(&transition) < Some(Round::Drop) {
             transition.warnings.push(tr!(
-                "the remaining rounds follow without a pause, and then all old kubeconfigs and tokens stop working"
+                "the remaining rounds follow without a pause, and then all that the old keys have signed stops working"
             ));
         }
         transition
@@ -211,7 +211,10 @@ impl Rotate {
             Some(Round::Switch) => {
                 way(trs!("Round 2: switch"), trs!("signs with the new keys"), Self::one(RoundChoice::Switch))
             }
-            _ => way(trs!("Round 3: drop"), trs!("old kubeconfigs stop working"), Self::one(RoundChoice::Drop)),
+            _ if rotation.purposes().contains(&Purpose::Kubernetes) => {
+                way(trs!("Round 3: drop"), trs!("old kubeconfigs stop working"), Self::one(RoundChoice::Drop))
+            }
+            _ => way(trs!("Round 3: drop"), trs!("ends the trust in the old keys"), Self::one(RoundChoice::Drop)),
         };
         if is_unfinished {
             return vec![forward, back];
@@ -279,6 +282,9 @@ impl Procedure for Rotate {
 
     fn afterwards(&self, cluster: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
         let command = format!("banister ca rotate {} --round", cluster.argument());
+        let only = &self.options.only;
+        let tokens = (only.is_empty() || only.contains(&Purpose::ServiceAccount))
+            .then(|| tr!("Clients outside the cluster that use a token from a Secret need the new token now."));
         match self.last_round() {
             Some(Round::Trust) => vec![tr!(
                 "Give the CA bundle to the clients outside the cluster, then run `{command} switch`.",
@@ -288,14 +294,13 @@ impl Procedure for Rotate {
                 "Give new certificates to the clients outside the cluster, then run `{command} drop`.",
                 command
             )],
-            Some(_) => vec![
-                tr!("Clients outside the cluster that use a token from a Secret need the new token now."),
+            Some(_) => tokens.into_iter().chain([
                 tr!(
                     "Replace the CAs and keys in the installer's directory, or its next run can bring the old ones back."
                 ),
                 tr!("After a leak, also review role bindings and Secrets: new keys do not change them."),
                 tr!("Take a new backup now: existing backups predate this change."),
-            ],
+            ]).collect(),
             None => Vec::new(),
         }
     }

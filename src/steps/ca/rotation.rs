@@ -228,7 +228,13 @@ async fn finish(mut draft: Draft<'_>, rotation: Rotation, options: &Options, tur
         }
         Round::Drop => tr!("round 3 of 3, `drop`: only the new keys are trusted ({keys})", keys),
     };
-    if round == Round::Drop {
+    let revokes_all = rotation.purposes().is_superset(&[Purpose::Kubernetes, Purpose::ServiceAccount].into());
+    if round == Round::Drop && !revokes_all {
+        transition.warnings.push(tr!(
+            "only what these keys have signed stops working: {keys}; all other kubeconfigs and tokens stay valid",
+            keys
+        ));
+    } else if round == Round::Drop {
         transition.warnings.push(tr!("all kubeconfigs, certificates and tokens from the old keys stop working, including those on laptops and in CI"));
     } else if round == Round::Switch && rotation.is_backward {
         transition.warnings.push(tr!("the old credentials will work again, so do not continue if they have leaked"));

@@ -8,7 +8,7 @@ use super::{Transition, leftovers, vault, workloads};
 use crate::{
     actions::{admin_config::FetchAdminConfig, run::RunOps},
     inspect::{
-        transition::{Record, Vault, Work},
+        transition::{Purpose, Record, Vault, Work},
         workloads::cluster_admins,
     },
     remote::{
@@ -171,7 +171,17 @@ impl StepOn<Cluster> for Finish {
     async fn verify(&self, cx: &Ctx, _: &Cluster, _: Record, found: String) -> Result<Vec<String>> {
         let transition = &self.0;
         let mut results = vec![found, tr!("admin kubeconfig: {path}", path = admin_config(cx).display())];
-        if !transition.substitution.bundles.is_empty() {
+        let rotation = transition.record.rotation.as_ref().filter(|_| transition.work == Some(Work::Rotation));
+        let rotates = |purpose| rotation.map(|rotation| rotation.purposes().contains(&purpose));
+        if rotates(Purpose::Etcd) == Some(true) {
+            let source = cx.etcd_source();
+            results.push(tr!(
+                "CA bundle for clients of etcd: {path} on {host}",
+                path = cx.layout(source).etcd.ca().display(),
+                host = source.name
+            ));
+        }
+        if !transition.substitution.bundles.is_empty() && rotates(Purpose::Kubernetes) != Some(false) {
             results.push(tr!(
                 "CA bundle for clients: {path}",
                 path = admin_config(cx).with_file_name(FetchAdminConfig::BUNDLE).display()

@@ -113,3 +113,15 @@ async fn a_master_that_dies_during_a_round_can_be_removed() {
     outage.run_all(rotate()).await.ends(Outcome::Done);
     assert_survives_a_reboot(&mut outage).await;
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "gate"]
+async fn a_rotation_of_the_etcd_ca_names_its_bundle_and_claims_no_revoked_kubeconfig() {
+    let mut outage = cluster("kubeadm");
+    let options = Options { only: [Purpose::Etcd].into(), ..rotate().options };
+    let told = outage.run_all(Rotate { options, ..Rotate::default() }).await;
+    told.ends(Outcome::Done).says("CA bundle for clients of etcd: /etc/kubernetes/pki/etcd/ca.crt on master0");
+    for claim in ["CA bundle for clients: ", "all kubeconfigs, certificates and tokens", "need the new token"] {
+        assert!(!told.text.contains(claim), "{}", told.text);
+    }
+}
