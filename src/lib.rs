@@ -11,6 +11,7 @@ pub mod actions;
 pub mod app;
 pub mod backups;
 pub mod cast;
+pub mod change;
 pub mod cluster;
 pub mod engine;
 pub mod formats;

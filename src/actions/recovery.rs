@@ -10,11 +10,7 @@ use super::{Action, ActionContext, ActionError, Shown, wait::Timer};
 use crate::{
     cluster::{Cluster, HostName},
     guard::Impact,
-    inspect::{
-        Finding, check,
-        outage::State,
-        repair::{may_pass, problems},
-    },
+    inspect::{Finding, check, may_pass, outage::State, problems},
     lang::listed,
     remote::Program,
 };

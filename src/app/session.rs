@@ -6,6 +6,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::{Home, debug::Logged, paths};
 use crate::{
+    change::repair::{Agenda, Tried},
     cluster::{Cluster, Evictions, HostName, MaxUnavailable, Node, SshSettings},
     inspect::{Checked, Code, Finding, backup::Limits, check_with},
     practice::Practice,
@@ -15,13 +16,7 @@ use crate::{
         ssh::{ConnectState, Connected, Environment, SshRemote},
     },
 };
-use crate::{
-    inspect::{
-        Subject,
-        repair::{Agenda, Tried},
-    },
-    procedures::Repair,
-};
+use crate::{inspect::Subject, procedures::Repair};
 
 #[derive(Clone)]
 pub(super) enum Hosts {

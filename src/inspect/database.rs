@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{Code, Observed, findings::unread, owner::owner, repair::lacks_data, show::bytes};
+use super::{Code, Observed, findings::unread, owner::owner, show::bytes};
 use crate::{
     cluster::{Cluster, HostName},
     remote::{
@@ -99,7 +99,7 @@ pub(super) fn absent_members(cluster: &Cluster, observed: &Observed) -> Vec<u64>
     let cannot_start = |member: &&Member| {
         let host = owner(cluster, member).and_then(|node| observed.hosts.named(&node.name));
         host.is_some_and(|host| match &host.seen {
-            Ok(seen) => lacks_data(seen) || seen.data_damage.is_some(),
+            Ok(seen) => seen.lacks_etcd_data() || seen.data_damage.is_some(),
             Err(error) => unread(error) == Code::HostNoAnswer,
         })
     };

@@ -16,11 +16,12 @@ use super::{
 };
 use crate::{
     backups,
+    change::rebuild,
     cluster::{BackupName, Cluster},
     engine::Phase,
     guard::{Cas, Mandate},
     inspect::{
-        Checked, ClockUse, Finding, Observed, Severity, rebuild,
+        Checked, ClockUse, Finding, Observed, Severity,
         restore::{Overwrite, Request, choose_backup},
     },
     remote::Reader,

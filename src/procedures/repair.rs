@@ -13,12 +13,12 @@ use super::{
 };
 use crate::{
     actions::recovery::Outcome,
+    change::repair::{Agenda, Attempt, NewFile, Service, Stage, Tried},
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{About, Phase},
     guard::{Cas, Identity, Mandate},
     inspect::{
-        Checked, ClockUse, Code, Finding, Observed, Severity,
-        repair::{Agenda, Attempt, NewFile, Service, Stage, Tried, may_pass, problems},
+        Checked, ClockUse, Code, Finding, Observed, Severity, may_pass, problems,
         restore::{Overwrite, Recovery, Request},
     },
     pki::CertInfo,

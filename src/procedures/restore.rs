@@ -12,11 +12,12 @@ use super::{
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
+    change::rebuild,
     cluster::{BackupName, Cluster, Installed, Node},
     engine::{About, CompleteAfter, Mark, Phase, SharedStep, undo::Begun},
     guard::{Cas, EtcdToReplace, Identity, Mandate},
     inspect::{
-        Checked, Code, Finding, Observed, Remedy, Severity, rebuild,
+        Checked, Code, Finding, Observed, Remedy, Severity,
         restore::{self, Recovery, Request, Survivor},
     },
     remote::{Reader, script::processes::Program},

@@ -8,13 +8,14 @@ use super::{
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
+    change::rebuild,
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{
         About, CompleteAfter, Mark, PhasedStep, StepId,
         undo::{self, Begun},
     },
     guard::{Cas, Mandate},
-    inspect::{Checked, Finding, Severity, rebuild},
+    inspect::{Checked, Finding, Severity},
     remote::Reader,
     steps::{Ctx, copy, etcd, kubeadm},
 };

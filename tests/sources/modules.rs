@@ -15,6 +15,7 @@ const ORDER: &[&str] = &[
     "remote",
     "backups",
     "inspect",
+    "change",
     "guard",
     "actions",
     "engine",

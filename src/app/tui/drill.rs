@@ -7,10 +7,8 @@ use tokio::{sync::mpsc::UnboundedSender, task::JoinSet};
 use super::{Inner, transcript::Transcript};
 use crate::{
     app::paths::Home,
-    inspect::{
-        Severity, check,
-        repair::{Agenda, Tried},
-    },
+    change::repair::{Agenda, Tried},
+    inspect::{Severity, check},
     practice::{Practice, shell::Shell},
     remote::Reader,
     training::drill::Drill,

@@ -149,6 +149,15 @@ impl HostSeen {
         self.needs.as_ref().is_some_and(|needs| needs.files.contains_key(path))
     }
 
+    /// Whether the directory that etcd uses has no data. A cluster file can name a different one.
+    pub fn lacks_etcd_data(&self) -> bool {
+        let Some(etcd) = &self.etcd else { return false };
+        let used = self.components.get(Program::Etcd).and_then(super::Component::data_dir);
+        // A running etcd whose directory is unknown has its data somewhere else.
+        let is_its_directory = used.map_or(!self.components.runs(Program::Etcd), |dir| dir == etcd.layout.data);
+        self.facts.uid == 0 && self.unread.is_none() && is_its_directory && etcd.data_entries.unwrap_or(0) == 0
+    }
+
     /// A file that a running program reads only at its start, and that was written after that.
     pub fn file_not_loaded(&self, program: Program) -> Option<&PathBuf> {
         self.startup_file(program, |modified| modified == Modified::Yes)

@@ -3,9 +3,10 @@
 use super::Runs;
 use crate::{
     actions::UndoAction,
+    change::rebuild,
     cluster::{BackupName, backup_name},
     engine::run_log::Record,
-    inspect::{rebuild, restore},
+    inspect::restore,
     steps::backup::outdated::Outdated,
 };
 

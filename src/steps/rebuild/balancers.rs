@@ -4,7 +4,8 @@ use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
 use super::{files::systemctl, host::ask_if_off};
 use crate::{
-    inspect::{rebuild::NewMaster, restore::check_off},
+    change::rebuild::NewMaster,
+    inspect::restore::check_off,
     remote::{
         op::{Balancer, UnitVerb},
         script::{balancer::nonlocal_bind, processes::Program},

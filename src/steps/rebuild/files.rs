@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::{
-    inspect::rebuild::{File, NewMaster},
+    change::rebuild::{File, NewMaster},
     pki::sha256_hex,
     remote::{Put, op::UnitVerb},
     steps::{kubeadm::join::absent, prelude::*},

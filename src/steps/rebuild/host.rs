@@ -3,10 +3,8 @@
 use std::sync::Arc;
 
 use crate::{
-    inspect::{
-        rebuild::{NewMaster, cas_file},
-        restore::check_off,
-    },
+    change::rebuild::{NewMaster, cas_file},
+    inspect::restore::check_off,
     remote::{Put, op::Owner},
     steps::{
         host::prepare::{HostState, PrepareHost},

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    inspect::{needs::Damage, repair::NewFile},
+    change::repair::NewFile,
+    inspect::needs::Damage,
     pki::{CertInfo, SanDiff, sha256_hex},
     remote::op::Owner,
     steps::prelude::*,

@@ -2,10 +2,8 @@
 
 use crate::{
     actions::recovery::{AwaitProcesses, Outcome},
-    inspect::{
-        Code, Runs,
-        repair::{Kick, Service},
-    },
+    change::repair::{Kick, Service},
+    inspect::{Code, Runs},
     remote::{
         Program,
         etcd::Member,

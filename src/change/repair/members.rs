@@ -2,18 +2,9 @@
 
 use crate::{
     cluster::{Node, Role, quorum},
-    inspect::{Checked, Code, HostSeen, Remedy},
-    remote::{Program, etcd::Member},
+    inspect::{Checked, Code, Remedy},
+    remote::etcd::Member,
 };
-
-/// Whether the directory that etcd uses has no data. A cluster file can name a different one.
-pub(in crate::inspect) fn lacks_data(seen: &HostSeen) -> bool {
-    let Some(etcd) = &seen.etcd else { return false };
-    let used = seen.components.get(Program::Etcd).and_then(crate::inspect::Component::data_dir);
-    // A running etcd whose directory is unknown has its data somewhere else.
-    let is_its_directory = used.map_or(!seen.components.runs(Program::Etcd), |dir| dir == etcd.layout.data);
-    seen.facts.uid == 0 && seen.unread.is_none() && is_its_directory && etcd.data_entries.unwrap_or(0) == 0
-}
 
 /// Whether this host's etcd must not start with what it has.
 pub(super) fn has_bad_data(checked: &Checked, node: &Node) -> bool {
@@ -25,7 +16,7 @@ pub(super) fn has_bad_data(checked: &Checked, node: &Node) -> bool {
         .as_ref()
         .ok()
         .filter(|live| live.voters().healthy > checked.cluster.members().count() / 2);
-    lacks_data(seen)
+    seen.lacks_etcd_data()
         || seen.data_damage.is_some()
         || stored.zip(live).is_some_and(|(own, live)| own.cluster != live.cluster_id)
 }

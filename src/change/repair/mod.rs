@@ -7,10 +7,7 @@ mod library;
 mod manifests;
 mod members;
 mod services;
-mod verdict;
 
 pub use agenda::{Agenda, Attempt, Stage, Tried};
 pub use files::NewFile;
-pub(super) use members::lacks_data;
 pub use services::{Kick, Service};
-pub use verdict::{may_pass, problems};

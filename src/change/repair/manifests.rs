@@ -5,7 +5,6 @@ use std::path::Path;
 use super::{
     NewFile,
     library::{Candidate, Library, renaming},
-    members::lacks_data,
 };
 use crate::{
     cluster::Node,
@@ -64,7 +63,7 @@ impl Pod<'_> {
         let Candidate { content, origin } =
             candidates.find(|one| StaticPod::parse(&one.text()).is_ok_and(|pod| self.helps(&pod)))?;
         // Without its data, etcd would start as a new, empty cluster. A later step starts it.
-        let must_wait = self.program == Program::Etcd && lacks_data(self.seen);
+        let must_wait = self.program == Program::Etcd && self.seen.lacks_etcd_data();
         let path = match &current {
             Some(_) if must_wait => return None,
             None if must_wait => parked(self.path),

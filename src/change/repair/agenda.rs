@@ -6,13 +6,15 @@ use std::{
     sync::Arc,
 };
 
-use super::{Kick, NewFile, Service, files, library::Library, manifests, may_pass, members, problems, services};
+use super::{Kick, NewFile, Service, files, library::Library, manifests, members, services};
 use crate::{
     cluster::{HostName, Node},
     inspect::{
         Checked, Code, Finding, Remedy, Severity, Subject,
         history::BackupSearch,
+        may_pass,
         needs::{Fault, find_faults},
+        problems,
     },
     lang::listed,
     remote::{FileKind, Program, Reader, etcd::Member},
