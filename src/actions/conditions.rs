@@ -8,8 +8,8 @@ use super::{ActionError, Observer, Shown, apiserver::processes, crashes::Watched
 use crate::{
     cluster::HostName,
     inspect::{
-        Ready,
-        leases::{Lease, Watch},
+        NodeSeen, Ready,
+        leases::{Lease, OF_NODES, Watch},
         read_nodes, read_running, side_by_side,
     },
     pki::CertInfo,
@@ -199,6 +199,10 @@ pub struct LeasesRenewed {
 }
 
 impl LeasesRenewed {
+    pub fn of_nodes(at: &ApiAt, nodes: &[&NodeSeen]) -> Self {
+        Self::new(at.clone(), OF_NODES, nodes.iter().map(|node| node.name.clone()).collect())
+    }
+
     pub fn new(api: ApiAt, namespace: &'static str, names: Vec<String>) -> Self {
         Self { api, namespace, names, restored_at: None }
     }
@@ -316,5 +320,13 @@ impl Condition for CertsServed {
     async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
         let checks = self.0.iter().map(|port| port.check(&observer.remote));
         Ok(side_by_side(checks).collect::<Vec<_>>().await.into_iter().flatten().collect())
+    }
+}
+
+impl NodesReady {
+    /// A node whose kubelet has reported a problem of its own does not count.
+    pub fn of(at: &ApiAt, nodes: &[&NodeSeen]) -> Self {
+        let able = nodes.iter().filter(|node| !matches!(node.ready, Ready::No(_)));
+        Self { apiservers: vec![at.clone()], nodes: able.filter_map(|node| node.address).collect() }
     }
 }

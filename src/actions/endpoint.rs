@@ -1,17 +1,14 @@
-//! Tests an endpoint as the kubelets will use it, and gives it to the nodes.
+//! Tests an endpoint as the kubelets will use it, and waits until cluster-info is signed with it.
 
 use std::{path::PathBuf, time::Duration};
 
 use tokio::time::Instant;
 
 use super::{
-    Action, ActionContext, ActionError, Observer, ShortCommand, Shown,
+    Action, ActionContext, ActionError, Observer, Shown,
     apiserver::client_of,
-    batch::{Job, PerHost, in_parallel},
+    batch::{Job, in_parallel},
     fail,
-    restart::Restart,
-    run::run_op,
-    sequence::scripts_of_hosts,
     wait::Condition,
 };
 use crate::{
@@ -22,7 +19,7 @@ use crate::{
         endpoint::{ApiMap, served_to},
     },
     remote::{
-        Op, Reader, RemoteError,
+        Reader,
         kube::{ApiAt, KubeLook},
         tls::TlsClient,
     },
@@ -77,66 +74,6 @@ impl Action for TestEndpoint {
             self.from.iter().map(|host| Job { name: host.to_string(), work: self.test_from(&remote, host, &client) });
         let tests = tests.collect();
         in_parallel(cx, SIDE_BY_SIDE, tests).await
-    }
-}
-
-/// Writes the kubeconfigs of one node, and restarts the components that read them.
-#[derive(Debug, Clone)]
-pub struct UpdateKubeconfigs {
-    pub host: HostName,
-    pub writes: Vec<Op>,
-    /// For the copies of users. A user's directory must not be able to stop the run, so a failure is only reported.
-    pub copies: Vec<Op>,
-    pub restarts: Vec<Restart>,
-}
-
-impl UpdateKubeconfigs {
-    fn ops(&self) -> impl Iterator<Item = Op> {
-        let restarts = self.restarts.iter().map(|restart| restart.op.clone().into());
-        self.copies.iter().chain(&self.writes).cloned().chain(restarts)
-    }
-}
-
-impl PerHost for UpdateKubeconfigs {
-    fn host(&self) -> HostName {
-        self.host.clone()
-    }
-
-    fn impacts(&self) -> Vec<Impact> {
-        Impact::of(&self.host, self.ops())
-    }
-
-    fn shown(batch: &[Self]) -> Shown {
-        let hosts = batch.iter().map(|one| one.host.as_str()).collect::<Vec<_>>().join(", ");
-        let title = if batch.iter().all(|one| one.restarts.is_empty()) {
-            tr!("update the kubeconfigs on {hosts}", hosts)
-        } else {
-            tr!("update the kubeconfigs on {hosts}, and restart the components that read them", hosts)
-        };
-        let script = |one: &Self| one.ops().map(|op| op.script()).collect::<Vec<_>>().join("\n\n");
-        Shown {
-            host: None,
-            title,
-            commands: scripts_of_hosts(batch.iter().map(|one| (&one.host, script(one)))),
-            short: ShortCommand::in_parallel(batch.iter().map(|one| ShortCommand::of(&one.host, one.ops()))),
-        }
-    }
-
-    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let cx = &cx.naming(&self.host);
-        for copy in &self.copies {
-            match run_op(cx, &self.host, copy).await {
-                Err(ActionError::Remote(why @ RemoteError::Failed { .. })) => cx.say(tr!("not changed: {why}", why)),
-                result => result?,
-            }
-        }
-        for write in &self.writes {
-            run_op(cx, &self.host, write).await?;
-        }
-        for restart in &self.restarts {
-            restart.run(cx).await?;
-        }
-        Ok(())
     }
 }
 

@@ -49,6 +49,7 @@ mod undo;
 pub mod undo_batch;
 pub mod virtual_ip;
 pub mod wait;
+pub mod write_files;
 
 pub use action::{Action, ActionProgress, AnyAction, Shown};
 pub use context::{ActionContext, Observer};

@@ -11,14 +11,13 @@ use super::{
     conditions::check_health,
     crashes::{Watched, watching},
     detour::{BeginDetours, Detour, EndDetours},
-    renew::AT_ONCE,
     run::run_op,
     wait::{Check, Timer, poll, wait_for},
 };
 use crate::{
     cluster::HostName,
     guard::Impact,
-    inspect::{Component, Runs},
+    inspect::{Component, Runs, SIDE_BY_SIDE},
     remote::{
         Do,
         kube::ApiAt,
@@ -98,12 +97,6 @@ impl Daemon {
     #[must_use]
     pub fn serving(self, api: ApiAt, detours: Vec<Detour>) -> Self {
         Self { api: Some(api), detours, ..self }
-    }
-
-    /// The same apiserver, whose health is read with other credentials.
-    #[must_use]
-    pub fn checked_at(self, api: ApiAt) -> Self {
-        Self { api: Some(api), ..self }
     }
 
     pub fn is_unit(&self) -> bool {
@@ -232,7 +225,7 @@ impl Restart {
 pub struct RestartIdle(pub Restart);
 
 impl PerHost for RestartIdle {
-    const AT_ONCE: usize = AT_ONCE;
+    const AT_ONCE: usize = SIDE_BY_SIDE;
     const COUNTS_HOSTS: bool = true;
 
     fn host(&self) -> HostName {

@@ -1,5 +1,10 @@
 //! Decides what to change, from what `inspect` has found. It can read more, and it signs certificates in memory, but it changes
 //! nothing on a host.
 
+mod file;
 pub mod rebuild;
 pub mod repair;
+mod rollout;
+
+pub use file::{Diff, FileChange, NewCert};
+pub use rollout::{Order, Rollout, WayBack};

@@ -57,9 +57,10 @@ pub use discover::{Discovered, NotDiscovered, discover, provisional};
 pub use finding::{Finding, Remedy, SOON_DAYS, Severity, Subject};
 pub use findings::{Code, differing_lists, findings};
 pub use host::{
-    CONTROL_PLANE, CertOnDisk, Component, Components, ContainerPath, ControlPlane, EtcdOnHost, FlagSource, HostModel,
-    HostObserved, HostSeen, KubeOnHost, Manifests, Modified, Mounts, POD_PROGRAMS, Running, Runs, Shared, SharedFlag,
-    StaticPod, UnitSettings, WrongStorage, certificates_of, drop_ins, inspect_host, inspect_kube, is_rotated,
+    CONTROL_PLANE, CertOnDisk, Component, Components, ContainerPath, ControlPlane, EtcdOnHost, FlagSource, Holds,
+    HostModel, HostObserved, HostSeen, KubeOnHost, Loads, Manifests, Modified, Mounts, POD_PROGRAMS, Running, Runs,
+    Shared, SharedFlag, StaticPod, UnitSettings, WrongStorage, certificates_of, drop_ins, inspect_host, inspect_kube,
+    is_rotated,
     kubelet::{self, ApiOfNode, api_in},
     read_running, read_unit, unit_of,
 };

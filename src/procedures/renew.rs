@@ -16,10 +16,11 @@ use crate::{
             self, faults,
             foreign::Foreign,
             hosts::{DueWithin, has_expired},
-            outdated::Outdated,
             reach::Before,
+            renewals::Renewals,
         },
         clients::{lists::MasterList, offline::Offline},
+        rollout::earlier::FirstListings,
     },
 };
 
@@ -56,7 +57,7 @@ impl Procedure for Renew {
         steps.within(foreign.leave_out(cx), |cx, steps| {
             let due = DueWithin(self.within);
             let before = Before::default();
-            let outdated = Outdated::default();
+            let outdated = FirstListings::default();
             // An etcd on hosts of its own has its own backups.
             let needs_snapshot = due.has_any(cx) && !cx.cluster.has_external_etcd() && !faults::lacks_quorum(cx);
 
@@ -72,6 +73,7 @@ impl Procedure for Renew {
                 foreign: foreign.clone(),
                 before: before.clone(),
                 outdated: outdated.clone(),
+                renewals: Renewals::default(),
             });
             steps.phase(RESTART).on_cluster(certs::restart::RestartNodes { due, outdated: outdated.clone() });
             if faults::any_api(cx).is_some() {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     actions::recovery::Outcome,
-    change::repair::{Agenda, Attempt, NewFile, Service, Stage, Tried},
+    change::repair::{Agenda, Attempt, Replacement, Service, Stage, Tried},
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{About, Phase},
     guard::{Cas, Identity, Mandate},
@@ -27,6 +27,7 @@ use crate::{
         Ctx, certs,
         repair::{files, member, services, verify},
         restore::{rejoin::Rejoin, replace},
+        rollout::Apply,
         transition,
     },
 };
@@ -55,7 +56,7 @@ pub struct Repair {
 /// The steps of one round.
 enum Round {
     Mend {
-        files: Vec<NewFile>,
+        files: Vec<Replacement>,
         services: Vec<Service>,
     },
     Rejoin(Arc<Recovery>),
@@ -77,7 +78,7 @@ impl Decision for Round {
                 for node in cx.cluster.hosts() {
                     let own: Vec<_> = files.iter().filter(|file| file.host == node.name).cloned().collect();
                     if !own.is_empty() {
-                        steps.phase(FILES).on_host(node, files::WriteFiles(own));
+                        steps.phase(FILES).on_host(node, Apply(files::ReplaceFiles(own)));
                     }
                 }
                 kick(cx, services, steps);
@@ -142,8 +143,8 @@ fn block_on(checked: &mut Checked, blockers: &[Finding]) {
 }
 
 /// Makes the clocks block that would reject a certificate among these files.
-fn block_on_clocks(checked: &mut Checked, files: &[NewFile]) {
-    if !files.iter().any(NewFile::has_new_certificate) {
+fn block_on_clocks(checked: &mut Checked, files: &[Replacement]) {
+    if !files.iter().any(Replacement::has_new_certificate) {
         return;
     }
     let observed = checked.observed.clone();
@@ -154,7 +155,7 @@ fn block_on_clocks(checked: &mut Checked, files: &[NewFile]) {
 }
 
 /// The guard refuses a host with a foreign CA. It has to know the CAs in the files that the repair replaces, and the new ones.
-fn mandate(checked: &Checked, files: &[NewFile]) -> Mandate {
+fn mandate(checked: &Checked, files: &[Replacement]) -> Mandate {
     let mut cas = BTreeSet::new();
     for file in files {
         let Some(new) = CertInfo::from_pem(file.content.expose()).ok().filter(|cert| cert.is_ca) else { continue };

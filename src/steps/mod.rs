@@ -19,6 +19,7 @@ mod prelude;
 pub mod rebuild;
 pub mod repair;
 pub mod restore;
+pub mod rollout;
 mod safety;
 pub mod sans;
 pub mod step;

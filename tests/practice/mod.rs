@@ -59,6 +59,7 @@ mod renew_races;
 mod renew_users;
 mod repair;
 pub mod restore;
+mod rollout;
 mod round_trips;
 mod scale_out;
 mod secrets;

@@ -164,7 +164,12 @@ fn old_processes_restart_also_if_another_run_has_renewed_the_files() {
         let ran = desk.renew(Some(30)).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         let restarts = |program| planned(&ran).lines().filter(|line| line.contains(program)).count();
-        assert_eq!(["kube-scheduler on 3 hosts", "kube-apiserver"].map(restarts), [1, 0], "{}", planned(&ran));
+        assert_eq!(
+            ["kube-scheduler on master01, master02 and master03", "kube-apiserver"].map(restarts),
+            [1, 0],
+            "{}",
+            planned(&ran)
+        );
     });
 }
 

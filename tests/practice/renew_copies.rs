@@ -58,9 +58,9 @@ async fn a_copy_that_a_run_has_missed_gets_the_certificate_of_the_others() {
 
         let ran = desk.renew_through(within, date, Phase::WORKERS).await;
         assert_done(&ran);
-        assert!(
-            plan_of(&ran, "certs.renew").actions[0].commands.contains(&format!("master02:{COPIED}, the same as in"))
-        );
+        let short = &plan_of(&ran, "certs.renew").actions[0].short;
+        let copy = format!("# {COPIED}: copied from");
+        assert!(short.iter().any(|one| one.text.starts_with(&copy)), "{short:?}");
         assert!(MASTERS.iter().all(|host| text(&desk, host, COPIED) == new));
         assert_ne!(text(&desk, "master03", "/etc/kubernetes/pki/other.pem"), new);
     }

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use super::{Kick, NewFile, Service, files, library::Library, manifests, members, services};
+use super::{Kick, Replacement, Service, files, library::Library, manifests, members, services};
 use crate::{
     cluster::{HostName, Node},
     inspect::{
@@ -24,7 +24,7 @@ use crate::{
 pub enum Stage {
     /// Replaces files, and starts what is known to need that.
     Mend {
-        files: Vec<NewFile>,
+        files: Vec<Replacement>,
         services: Vec<Service>,
     },
     FollowAddresses,
@@ -220,7 +220,7 @@ fn extension(checked: &Checked) -> [Option<Stage>; 2] {
     }
 }
 
-async fn new_files(checked: &Checked, remote: &Reader, search: &BackupSearch<'_>, tried: &Tried) -> Vec<NewFile> {
+async fn new_files(checked: &Checked, remote: &Reader, search: &BackupSearch<'_>, tried: &Tried) -> Vec<Replacement> {
     let Checked { cluster, observed, .. } = checked;
     let is_open = |host: &HostName, path: &PathBuf| !tried.contains(&Attempt::File(host.clone(), path.clone()));
     let faults = find_faults(cluster, &observed.needs(cluster));
@@ -318,7 +318,7 @@ impl Stage {
                     }
                 }
         };
-        let is_written = |file: &NewFile| {
+        let is_written = |file: &Replacement| {
             let defines =
                 |one: &Finding| file.manifest_of.is_some_and(|program| one.is_about_component(program.name()));
             is_on(&file.host)

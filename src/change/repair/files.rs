@@ -19,9 +19,9 @@ use crate::{
     remote::{Program, SecretBytes, op::Owner},
 };
 
-/// A file that a repair writes.
+/// What a repair has found to replace a faulty file.
 #[derive(Debug, Clone)]
-pub struct NewFile {
+pub struct Replacement {
     pub host: HostName,
     pub path: PathBuf,
     pub content: SecretBytes,
@@ -37,7 +37,7 @@ pub struct NewFile {
     pub lacks_dir: bool,
 }
 
-impl NewFile {
+impl Replacement {
     /// Whether it is a certificate or a kubeconfig that has only just been issued, and is not a copy of an older one.
     pub fn has_new_certificate(&self) -> bool {
         let parsed =
@@ -56,7 +56,7 @@ pub(super) struct Planner<'a> {
     pub library: &'a mut Library,
     hosts: Vec<(&'a Node, Needs)>,
     faults: Vec<Fault>,
-    planned: Vec<NewFile>,
+    planned: Vec<Replacement>,
 }
 
 /// One faulty file, with everything that can help to replace it.
@@ -68,7 +68,7 @@ pub(super) struct Case<'a> {
     pub file: &'a NeededFile,
 }
 
-pub(super) fn plan(checked: &Checked, library: &mut Library, is_wanted: impl Fn(&Fault) -> bool) -> Vec<NewFile> {
+pub(super) fn plan(checked: &Checked, library: &mut Library, is_wanted: impl Fn(&Fault) -> bool) -> Vec<Replacement> {
     let read = checked.observed.needs(&checked.cluster);
     let faults = find_faults(&checked.cluster, &read);
     let strangers: Vec<_> =
@@ -90,13 +90,13 @@ pub(super) fn plan(checked: &Checked, library: &mut Library, is_wanted: impl Fn(
 
 /// The backup's other files in each directory that has lost a CA and all other needed files. No component reads them, but
 /// kubeadm and administrators do, such as etcd's `healthcheck-client.crt`.
-pub(super) fn neighbors(checked: &Checked, library: &Library, planned: &[NewFile]) -> Vec<NewFile> {
+pub(super) fn neighbors(checked: &Checked, library: &Library, planned: &[Replacement]) -> Vec<Replacement> {
     let key_of = |pem: &SecretBytes| Some(CertInfo::from_pem(pem.expose()).ok()?.key_fingerprint);
     let mut all = Vec::new();
     for HostNeeds { node, needs } in checked.observed.needs(&checked.cluster).into_iter().filter(HostNeeds::is_witness)
     {
         let own = || planned.iter().filter(|file| file.host == node.name);
-        let is_saved_ca = |file: &&NewFile| {
+        let is_saved_ca = |file: &&Replacement| {
             let saved = library.in_backup(node, &file.path).and_then(|saved| key_of(&saved.content));
             needs.is_anchor(&file.path) && saved.is_some() && saved == key_of(&file.content)
         };
@@ -109,7 +109,7 @@ pub(super) fn neighbors(checked: &Checked, library: &Library, planned: &[NewFile
         {
             let is_other = !needs.files.contains_key(&entry.path) && own().all(|file| file.path != entry.path);
             let saved = library.in_backup(node, &entry.path).filter(|_| is_other);
-            all.extend(saved.map(|Candidate { content, origin }| NewFile {
+            all.extend(saved.map(|Candidate { content, origin }| Replacement {
                 host: node.name.clone(),
                 path: entry.path.clone(),
                 content,
@@ -206,7 +206,7 @@ impl Planner<'_> {
     }
 
     /// It keeps the owner and the mode of the old file, or of the same file in the backup or on another master.
-    fn new_file(&self, node: &Node, path: PathBuf, file: &NeededFile, candidate: Candidate) -> NewFile {
+    fn new_file(&self, node: &Node, path: PathBuf, file: &NeededFile, candidate: Candidate) -> Replacement {
         let of = |file: &NeededFile| {
             let state =
                 file.existing().filter(|state| file.damage != Some(Damage::Denied) && !state.is_open_to_all())?;
@@ -225,7 +225,7 @@ impl Planner<'_> {
         let mode = if candidate.text().contains("client-key-data") { mode & !0o007 } else { mode };
         let Candidate { content, origin } = candidate;
         let replaces = file.existing().and_then(|state| state.sha256.clone());
-        NewFile {
+        Replacement {
             host: node.name.clone(),
             path,
             content,

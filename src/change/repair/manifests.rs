@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{
-    NewFile,
+    Replacement,
     library::{Candidate, Library, renaming},
 };
 use crate::{
@@ -16,7 +16,7 @@ use crate::{
     remote::{Program, Reader, op::Owner, script::container::parked},
 };
 
-pub(super) async fn plan(checked: &Checked, remote: &Reader, library: &Library) -> Vec<NewFile> {
+pub(super) async fn plan(checked: &Checked, remote: &Reader, library: &Library) -> Vec<Replacement> {
     let mut all = Vec::new();
     for node in checked.cluster.masters.keep.iter().chain(&checked.cluster.etcd_hosts.keep) {
         let Some(seen) = checked.observed.host(&node.name) else { continue };
@@ -43,7 +43,7 @@ struct Pod<'a> {
 }
 
 impl Pod<'_> {
-    async fn replacement(self) -> Option<NewFile> {
+    async fn replacement(self) -> Option<Replacement> {
         if self.outage.state == State::Parked {
             return None;
         }
@@ -70,7 +70,7 @@ impl Pod<'_> {
             _ => self.path.to_owned(),
         };
         let replaces = current.as_deref().map(sha256_hex);
-        Some(NewFile {
+        Some(Replacement {
             host: self.node.name.clone(),
             path,
             content,

@@ -9,5 +9,5 @@ mod members;
 mod services;
 
 pub use agenda::{Agenda, Attempt, Stage, Tried};
-pub use files::NewFile;
+pub use files::Replacement;
 pub use services::{Kick, Service};

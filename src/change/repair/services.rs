@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{NewFile, members::has_bad_data};
+use super::{Replacement, members::has_bad_data};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
@@ -51,7 +51,7 @@ fn hosts(checked: &Checked) -> impl Iterator<Item = Host<'_>> {
 }
 
 /// What is known to need a start: stopped units, and the readers of `files` that are down or have loaded the faulty file.
-pub(super) fn known(checked: &Checked, files: &[NewFile]) -> Vec<Service> {
+pub(super) fn known(checked: &Checked, files: &[Replacement]) -> Vec<Service> {
     let mut all = Vec::new();
     for host in hosts(checked) {
         for (program, outage) in host.outages() {
@@ -160,7 +160,7 @@ impl Host<'_> {
         if runs && matches!(outage.state, State::NotReady | State::NoLeader) { Kick::Restart } else { Kick::Start }
     }
 
-    fn needed(&self, program: Program, file: &NewFile) -> Option<&NeededFile> {
+    fn needed(&self, program: Program, file: &Replacement) -> Option<&NeededFile> {
         let needed = self.seen.needs.as_ref().filter(|_| file.host == self.node.name)?.files.get(&file.path)?;
         needed.readers.contains(&program).then_some(needed)
     }
@@ -173,12 +173,12 @@ impl Host<'_> {
             .any(|one| one.subject == subject && one.host.as_ref() == Some(&self.node.name))
     }
 
-    fn reads(&self, program: Program, file: &NewFile) -> bool {
+    fn reads(&self, program: Program, file: &Replacement) -> bool {
         self.needed(program, file).is_some()
     }
 
     /// Whether a process may have started after its file became faulty. An older one still has the right content in memory.
-    fn has_loaded(&self, program: Program, file: &NewFile) -> bool {
+    fn has_loaded(&self, program: Program, file: &Replacement) -> bool {
         let running = self.seen.components.get(program).filter(|one| one.is_running());
         let faulty = self.needed(program, file).filter(|old| old.damage.is_none() && self.is_faulty(&file.path));
         let both = running.zip(faulty.and_then(NeededFile::existing));
@@ -186,7 +186,7 @@ impl Host<'_> {
     }
 
     /// `None` if the component could not start, even with the new `files`, or if its start would do harm.
-    fn service(&self, program: Program, runs: &Runs, kick: Kick, files: &[NewFile]) -> Option<Service> {
+    fn service(&self, program: Program, runs: &Runs, kick: Kick, files: &[Replacement]) -> Option<Service> {
         let has_etcd_pod = self.seen.etcd.as_ref().is_some_and(|etcd| etcd.layout.is_pod());
         let starts_etcd = program == Program::Etcd
             || (has_etcd_pod && (program == Program::Kubelet || matches!(runs, Runs::StaticPod(_))));

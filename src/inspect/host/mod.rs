@@ -13,6 +13,7 @@ mod kube;
 pub mod kubelet;
 mod layout;
 mod loaded;
+mod loads;
 mod looks;
 mod manifests;
 mod mounts;
@@ -33,6 +34,7 @@ pub use etcd::EtcdOnHost;
 pub use kube::{KubeOnHost, inspect_kube};
 pub use layout::HostModel;
 pub use loaded::Modified;
+pub use loads::{Holds, Loads};
 #[cfg(test)]
 pub(super) use looks::facts_op;
 pub(super) use looks::{needed_programs, usual_looks};

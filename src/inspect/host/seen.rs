@@ -5,8 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{Components, EtcdOnHost, KubeOnHost, Modified, certificates::is_rotated, kubelet::ApiOfNode};
-use crate::inspect::needs::Format;
+use super::{Components, EtcdOnHost, KubeOnHost, Loads, Modified, certificates::is_rotated, kubelet::ApiOfNode};
 use crate::{
     cluster::{HostName, Role},
     inspect::outage::{LogLine, Outage},
@@ -174,10 +173,8 @@ impl HostSeen {
         let needs = self.needs.as_ref()?;
         let mut own = needs.files.iter().filter(|(_, file)| file.readers.contains(&program) && file.damage.is_none());
         let found = own.find(|(path, file)| {
-            let is_read_once = file.is(Format::Kubeconfig)
-                || needs.token_signers.contains(*path)
-                || needs.token_verifiers.contains(*path)
-                || (program == Program::Etcd && needs.is_anchor(path));
+            let is_read_once =
+                needs.holds(path).is_some_and(|holds| component.loads(path, holds, None) == Loads::AtStart);
             is_read_once && file.existing().is_some_and(|state| is_wanted(self.modified_since_start(state, component)))
         });
         found.map(|(path, _)| path)

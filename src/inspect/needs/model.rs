@@ -8,7 +8,7 @@ use std::{
 use super::{Damage, Format, KeyId, Parsed};
 use crate::{
     cluster::{Node, Role},
-    inspect::{ApiOfNode, Component},
+    inspect::{ApiOfNode, Component, Holds},
     pki::CertInfo,
     remote::{FileKind, FileState, Program},
 };
@@ -133,6 +133,19 @@ impl Needs {
             matches!(file.key, Some(KeyId::Known(_)))
                 && !cas.is_empty()
                 && !cas.iter().any(|ca| file.has_key(&ca.key_fingerprint))
+        })
+    }
+
+    /// What a file with certificates or keys holds. `None` for any other file.
+    pub fn holds(&self, path: &Path) -> Option<Holds> {
+        let file = self.files.get(path)?;
+        let pair = self.pairs.iter().find(|pair| pair.cert == path);
+        Some(match pair {
+            _ if file.is(Format::Kubeconfig) => Holds::Kubeconfig,
+            _ if self.token_signers.contains(path) || self.token_verifiers.contains(path) => Holds::TokenKey,
+            _ if self.is_anchor(path) => Holds::Cas,
+            Some(pair) if pair.channel == Channel::ApiServer => Holds::ServingCertificate,
+            _ => pair.map(|_| Holds::Certificate)?,
         })
     }
 

@@ -33,7 +33,7 @@ const OF_COPIES: [&str; 12] =
 
 const MOST_FILES: usize = 400;
 
-/// A text file on a host.
+/// A file on a host, with its content.
 #[derive(Clone)]
 pub struct Document {
     pub file: FileState,
@@ -43,7 +43,20 @@ pub struct Document {
 
 impl Document {
     pub fn new(file: FileState, text: String) -> Self {
-        Self { file, blocks: pem::blocks(&text), content: SecretBytes::new(text.into_bytes()) }
+        Self::of_bytes(file, SecretBytes::new(text.into_bytes()))
+    }
+
+    pub fn of_bytes(file: FileState, content: SecretBytes) -> Self {
+        Self { file, blocks: pem::blocks(&String::from_utf8_lossy(content.expose())), content }
+    }
+
+    pub fn content(&self) -> &SecretBytes {
+        &self.content
+    }
+
+    /// Its text without certificates and keys.
+    pub fn settings(&self) -> String {
+        pem::rewrite(self.text(), &mut |group| vec![Some(String::new()); group.len()])
     }
 
     pub fn text(&self) -> &str {

@@ -8,16 +8,18 @@ use crate::{
     actions::kube::{CERT_ENTRY, NewCert, SetSecret},
     cluster::EtcdPair,
     inspect::{HostSeen, SOON_DAYS},
-    pki::{CertInfo, is_signed_by},
+    pki::{BACKDATED, CertInfo, is_signed_by},
     remote::kube::ApiAt,
     steps::{
         certs::{
             due::{Signing, signing_for_copy},
-            hosts::{DueWithin, stat_renewed},
-            renew::{describe, lifetime_days},
+            hosts::{DueWithin, now, stat_renewed},
+            renew::lifetime_days,
+            renewals,
         },
         etcd::members::pair_sans,
         prelude::*,
+        rollout::compare,
     },
 };
 
@@ -214,7 +216,11 @@ impl StepOn<Cluster> for UpdateSecret {
                 (held, NewCert::File { host, path: source }, change)
             }
             Found::Due { held, signing } => {
-                let change = describe(cx, &host, &path, &held, signing.ca_expires);
+                let lifetime =
+                    lifetime_days(cx, &held).map_or(held.not_after - held.not_before, |days| i64::from(days) * 86_400);
+                let not_after = signing.ca_expires.min(now() - BACKDATED + lifetime);
+                let notes = renewals::notes(cx, &held, not_after, signing.ca_expires);
+                let change = compare(&host, &path, Some(&held), &CertInfo { not_after, ..held.clone() }, notes);
                 let new = NewCert::Signed { ca: signing.ca, lifetime_days: lifetime_days(cx, &held) };
                 (held, new, change)
             }

@@ -9,13 +9,10 @@ use super::{
     identity::{Identities, Refusal, is_short_lived},
     lost::Lost,
     self_signed,
-    successors::{self, Fresh},
+    successors::{self, Fresh, Successor},
 };
 use crate::{
-    actions::{
-        issue::Ca,
-        renew::{Successor, renewed},
-    },
+    actions::{issue::Ca, renew::renewed},
     inspect::{
         HostSeen, SOON_DAYS,
         authorities::{Authorities, Authority, Trust},

@@ -4,7 +4,6 @@
 use std::net::IpAddr;
 
 use crate::{
-    actions::restart::Daemon,
     cluster::{Installed, Role, quorum},
     inspect::{
         Code, Component, Runs,
@@ -104,7 +103,7 @@ fn lacks_api(cx: &Ctx, node: &Node) -> bool {
 }
 
 /// Whether the node of a host can become Ready.
-pub(super) fn can_report(cx: &Ctx, node: &Node) -> bool {
+pub(in crate::steps) fn can_report(cx: &Ctx, node: &Node) -> bool {
     !is_node_broken(cx, node) && !lacks_api(cx, node)
 }
 
@@ -137,17 +136,13 @@ pub fn admin_apis(cx: &Ctx) -> Vec<ApiAt> {
     usable.filter_map(|master| api_of(cx, master)).collect()
 }
 
-/// Like [`Ctx::daemon`], but `None` if a restart could not finish or could not be verified. Without kubelet, no static pod
-/// starts again.
-pub(super) fn restartable(cx: &Ctx, node: &Node, component: &Component) -> Option<Daemon> {
-    let daemon = cx.daemon(node, component)?;
+/// Whether a restart of a component can finish, and can be verified. Without kubelet, no static pod starts again.
+pub(super) fn is_restartable(cx: &Ctx, node: &Node, component: &Component) -> bool {
     let is_stuck_pod = matches!(component.runs, Runs::StaticPod(_)) && stays_down(cx, node, Program::Kubelet);
     match component.program {
-        program if is_stuck_pod || stays_down(cx, node, program) => None,
-        Program::Kubelet => Some(daemon),
-        _ if lacks_api(cx, node) => None,
-        Program::Apiserver => Some(daemon.checked_at(api_of(cx, node)?)),
-        _ => Some(daemon),
+        program if !component.is_managed() || is_stuck_pod || stays_down(cx, node, program) => false,
+        Program::Kubelet => true,
+        program => !lacks_api(cx, node) && (program != Program::Apiserver || api_of(cx, node).is_some()),
     }
 }
 

@@ -8,7 +8,6 @@ use serde_json::Value;
 use super::{
     faults,
     hosts::{is_outage, stat_renewed},
-    outdated::{Listing, Outdated},
     self_signed::is_made_by_kubelet,
 };
 use crate::{
@@ -23,7 +22,10 @@ use crate::{
             processes::Program,
         },
     },
-    steps::prelude::*,
+    steps::{
+        prelude::*,
+        rollout::earlier::{FirstListings, Listing},
+    },
 };
 
 /// A container, a unit or another process that holds a file.
@@ -37,6 +39,11 @@ pub(in crate::steps) struct Holding {
 }
 
 impl Holding {
+    /// Its restart with its current process, if banister restarts it.
+    pub fn into_restart(self) -> Option<(RestartInPod, ProcessId)> {
+        Some((self.restart?, ProcessId { pid: self.process.pid, start: self.process.start }))
+    }
+
     pub fn name(&self) -> String {
         match (&self.process.container, Runs::of(&self.process.cgroup)) {
             (Some(PodContainer { namespace, pod, .. }), _) => format!("{namespace}/{pod}"),
@@ -130,7 +137,7 @@ async fn stale_on(
     remote: &Reader,
     node: &Node,
     seen: &HostSeen,
-    outdated: &Outdated,
+    outdated: &FirstListings,
 ) -> Result<Vec<Holding>> {
     let leaves = seen.readable_certificates().filter(|(path, cert)| !cert.is_ca && !is_made_by_kubelet(path, cert));
     let leaves: Vec<_> = leaves.map(|(path, _)| path.clone()).collect::<BTreeSet<_>>().into_iter().collect();
@@ -159,7 +166,7 @@ pub(in crate::steps) async fn find_stale(
     cx: &Ctx,
     remote: &Reader,
     hosts: &[(&Node, HostSeen)],
-    outdated: &Outdated,
+    outdated: &FirstListings,
 ) -> Result<Vec<Holding>> {
     let reads = hosts.iter().map(|(node, seen)| stale_on(cx, remote, node, seen, outdated));
     side_by_side(reads).try_concat().await

@@ -4,10 +4,10 @@ use futures::TryStreamExt as _;
 
 use crate::{
     cluster::Role,
-    inspect::{Code, HostSeen, Observed, inspect_host, is_rotated, side_by_side},
+    inspect::{Code, HostSeen, Observed, inspect_host, side_by_side},
     pki::CertInfo,
     remote::{Reader, script::processes::Program},
-    steps::prelude::*,
+    steps::{prelude::*, rollout::earlier::stat_written},
 };
 
 /// The hosts that answered the preflight check, as they are now.
@@ -70,26 +70,11 @@ pub(super) fn is_outage(cx: &Ctx) -> bool {
     cx.observed.nodes.is_err() && (has_expired(cx) || !cx.answering().any(may_serve))
 }
 
-/// States of the files, each with whether this procedure has renewed it: then it differs from its backup.
+/// States of the files, each with whether this procedure has renewed it.
 pub(in crate::steps) async fn stat_renewed(
     cx: &Ctx,
     host: &HostName,
     paths: Vec<PathBuf>,
 ) -> Result<Vec<(FileState, bool)>> {
-    if paths.is_empty() {
-        return Ok(Vec::new());
-    }
-    let backup = |path: &Path| cx.backup_path(super::renew::ABOUT.kind, path);
-    // The mark of a backup whose file did not exist. Only kubelet's own is issued then.
-    let absent = |path: &Path| backup(path).with_added_extension("absent");
-    let marks = paths.iter().filter(|path| is_rotated(path)).map(|path| absent(path));
-    let all = paths.iter().cloned().chain(paths.iter().map(|path| backup(path))).chain(marks).collect();
-    let mut files = cx.remote.on(host).stat_any_mode(all).await?;
-    let backups = files.split_off(paths.len().min(files.len()));
-    let with_flag = |(file, old): (FileState, &FileState)| {
-        let was_missing = backups.iter().any(|mark| mark.kind == FileKind::File && mark.path == absent(&file.path));
-        let is_renewed = was_missing || (old.kind == FileKind::File && old.sha256 != file.sha256);
-        (file, is_renewed)
-    };
-    Ok(files.into_iter().zip(&backups).map(with_flag).collect())
+    stat_written(cx, &super::renew::ABOUT, host, paths).await
 }

@@ -1,7 +1,5 @@
 //! Renews certificates on all hosts, also while nothing answers because they have expired.
 
-pub(super) mod batches;
-mod controllers;
 pub(super) mod copy;
 pub mod due;
 pub mod faults;
@@ -10,11 +8,11 @@ pub(super) mod holders;
 pub mod hosts;
 pub mod identity;
 mod lost;
-pub mod outdated;
 pub mod reach;
 mod readers;
 pub(super) mod reissue;
 pub mod renew;
+pub mod renewals;
 pub mod restart;
 mod self_signed;
 mod successors;

@@ -9,21 +9,21 @@ use super::{
     holders::{self, Holding},
     hosts::{DueWithin, is_outage, now, read_hosts},
     identity::is_short_lived,
-    outdated::Outdated,
     reach::Before,
     readers::startup_files,
+    renewals::Renewals,
 };
 use crate::{
-    actions::renew::{RenewCert, RenewCerts},
     inspect::{HostSeen, side_by_side},
-    pki::{BACKDATED, CertInfo, day},
+    pki::CertInfo,
     remote::script::processes::Program,
-    steps::prelude::*,
+    steps::{
+        prelude::*,
+        rollout::{HostRestarts, Progress, earlier::FirstListings, undo_restarts},
+    },
 };
 
 pub const ABOUT: About = About::new("certs.renew", Risk::Reversible, EtcdNeed::NotNeeded);
-
-const DAY: i64 = 86_400;
 
 /// Days for a certificate that would be due again at once with its old lifetime.
 pub(in crate::steps) const USUAL_LIFETIME: u32 = 365;
@@ -32,7 +32,8 @@ pub struct Renew {
     pub due: DueWithin,
     pub foreign: Foreign,
     pub before: Before,
-    pub outdated: Outdated,
+    pub outdated: FirstListings,
+    pub renewals: Renewals,
 }
 
 /// `None` keeps the lifetime of the old certificate.
@@ -40,86 +41,27 @@ pub(in crate::steps) fn lifetime_days(cx: &Ctx, cert: &CertInfo) -> Option<u32> 
     cx.cluster.lifetime_days.or(is_short_lived(cert).then_some(USUAL_LIFETIME))
 }
 
-pub(in crate::steps) fn describe(
-    cx: &Ctx,
-    host: &HostName,
-    path: &Path,
-    cert: &CertInfo,
-    ca_expires: i64,
-) -> CertChange {
-    let now = now();
-    let days = lifetime_days(cx, cert);
-    let ends = now - BACKDATED + days.map_or(cert.not_after - cert.not_before, |days| i64::from(days) * DAY);
-    let mut notes = Vec::new();
-    if ends > ca_expires {
-        notes.push(tr!("expires early, on {ca_to}, because its CA expires then", ca_to = day(ca_expires)));
-    }
-    if days != cx.cluster.lifetime_days {
-        notes.push(
-            trs!("the lifetime is longer than before; to change it, set `lifetime_days` in the cluster file").into(),
-        );
-    }
-    CertChange { notes, ..with_expiry(host, path, cert, ends.min(ca_expires)) }
-}
-
-pub(in crate::steps) fn with_expiry(host: &HostName, path: &Path, cert: &CertInfo, ends: i64) -> CertChange {
-    let now = now();
-    let expiry = |at: i64| match (at - now).div_euclid(DAY) {
-        days @ 0.. => tr!("{day}, in {days} days", day = day(at), days),
-        _ => tr!("{day}, EXPIRED", day = day(at)),
-    };
-    let same = |label: &str, value: &str| [label, value, trs!("unchanged")].map(str::to_owned);
-    let mut compared = vec![
-        [trs!("expires").into(), expiry(cert.not_after), expiry(ends)],
-        same(trs!("subject"), &cert.subject),
-        same("CA", &cert.issuer),
-        same(trs!("private key"), &cert.key_type),
-        same(trs!("usages"), &cert.usages.join(" ")),
-    ];
-    compared.retain(|[_, old, _]| !old.is_empty());
-    CertChange { compared, ..Previous::Cert(cert).change_to(&cert.sans, host, path, Vec::new()) }
-}
-
-/// After the old files are restored, the processes that have read the new ones restart.
-async fn undo_restarts(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due]) -> Result<Vec<UndoAction>> {
-    let restored = by_file(due).filter(|due| due[0].host == node.name && restores_until(due) > now());
-    let restored: Vec<_> = restored.map(|due| due[0].file.path.clone()).collect();
-    let mut restarts = Vec::new();
+/// The processes that would have to restart after an undo has restored the old files.
+async fn readers(cx: &Ctx, node: &Node, seen: &HostSeen, due: &[Due]) -> Result<HostRestarts> {
+    let own = due.iter().filter(|due| due.host == node.name && due.cert.not_after > now());
+    let restored: Vec<_> = own.map(|due| due.file.path.clone()).collect();
+    let mut readers = HostRestarts::none(node);
     if restored.is_empty() {
-        return Ok(restarts);
+        return Ok(readers);
     }
     let remote = cx.remote.cached();
     // Without a kubelet, a container that has ended stays down.
     if seen.components.runs(Program::Kubelet) {
-        for Holding { process, restart, .. } in holders::find(cx, &remote, node, &restored).await? {
-            let unless = (process.pid, process.start);
-            restarts.extend(restart.map(|restart| UndoAction::RestartInPod { restart: restart.into(), unless }));
+        readers
+            .containers
+            .extend(holders::find(cx, &remote, node, &restored).await?.into_iter().filter_map(Holding::into_restart));
+    }
+    for component in seen.components.running().filter(|one| faults::is_restartable(cx, node, one)) {
+        if startup_files(cx, &remote, node, seen, component).await?.iter().any(|path| restored.contains(path)) {
+            readers.add(component);
         }
     }
-    // kubelet comes last: right after its start, it takes minutes to stop a pod.
-    let mut components: Vec<_> = seen.components.running().collect();
-    components.sort_by_key(|component| component.program == Program::Kubelet);
-    for component in components {
-        let files = startup_files(&remote, node, seen, component).await?;
-        if restored.iter().any(|path| files.contains(path))
-            && let Some(process) = &component.process
-            && let Some(daemon) = faults::restartable(cx, node, component)
-        {
-            restarts
-                .push(UndoAction::Restart { restart: daemon.restart().into(), unless: (process.pid, process.start) });
-        }
-    }
-    Ok(restarts)
-}
-
-/// The certificates that are due, by file. A kubeconfig can have several.
-fn by_file(due: &[Due]) -> impl Iterator<Item = &[Due]> {
-    due.chunk_by(|a, b| a.host == b.host && a.file.path == b.file.path)
-}
-
-/// Time until which an undo restores a file: until one of its old certificates expires.
-fn restores_until(of_file: &[Due]) -> i64 {
-    of_file.iter().map(|due| due.cert.not_after).min().unwrap_or_default()
+    Ok(readers)
 }
 
 impl StepOn<Cluster> for Renew {
@@ -154,51 +96,20 @@ impl StepOn<Cluster> for Renew {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Certificates, plan: &mut Plan) -> Result<()> {
-        let mut certs = Vec::new();
-        for Due { host, file, cert, signing, successor } in &seen.due {
-            certs.push(RenewCert {
-                host: host.clone(),
-                file: file.clone(),
-                replaces: cert.clone(),
-                successor: successor.clone(),
-                ca: signing.ca.clone(),
-                backup: cx.backup_path(ABOUT.kind, &file.path),
-                lifetime_days: lifetime_days(cx, cert),
-            });
-            let path = &file.path;
-            plan.view.certs.push(match successor {
-                Some(successor) => with_expiry(host, path, cert, successor.cert.not_after),
-                None => describe(cx, host, path, cert, signing.ca_expires),
-            });
-        }
-        if !certs.is_empty() {
-            plan.add(RenewCerts(certs));
-        }
-        // Also for an expired one, which it does not restore: else `banister undo` would reverse an earlier procedure.
-        for of_file in by_file(&seen.due) {
-            let host = of_file[0].host.to_string();
-            let path = of_file[0].file.path.clone();
-            // A join deletes these temporary credentials when it ends, and an undo must not bring them back.
-            if path.ends_with("bootstrap-kubelet.conf") && of_file.len() < seen.due.len() {
-                continue;
-            }
-            let backup = cx.backup_path(ABOUT.kind, &path);
-            plan.undo(UndoAction::RestoreCert { host, path, backup, until: restores_until(of_file) });
-        }
+        let progress = Progress::read(cx, &ABOUT, self.renewals.plan(cx, &seen.due).await?).await?;
+        // After an expiry, the API is down until most certificates are renewed.
+        let batches = if is_outage(cx) { cx.cluster.batches_in_outage() } else { cx.cluster.worker_batches() };
+        progress.plan(cx, &ABOUT, batches, plan).await?;
         for lost in seen.lost {
             lost.plan(cx, plan);
         }
         let hosts = cx.cluster.hosts().filter_map(|node| Some((node, cx.observed.host(&node.name)?)));
-        let reads = hosts.map(|(node, host)| undo_restarts(cx, node, host, &seen.due));
-        let (restarts, ()) = tokio::join!(side_by_side(reads).try_concat(), self.before.record(cx));
-        for restart in restarts? {
-            plan.undo(restart);
-        }
+        let reads = hosts.map(|(node, host)| readers(cx, node, host, &seen.due));
+        let (restarts, ()) = tokio::join!(side_by_side(reads).try_collect::<Vec<_>>(), self.before.record(cx));
+        undo_restarts(cx, &restarts?, plan);
         let expired = seen.due.iter().filter(|due| due.cert.not_after < now()).count();
         if seen.due.is_empty() {
             plan.show_no_undo(trs!("not needed: it only adds missing certificates"));
-        } else if expired == seen.due.len() {
-            plan.show_no_undo(trs!("not needed: the old certificates have expired"));
         }
         if expired > 0 && is_outage(cx) {
             plan.note(tr!(

@@ -1,14 +1,14 @@
-//! Restarts the components that still use old certificates: first those that the API and the nodes need, then the others.
+//! Finds and restarts the components that still use old certificates: first those that the API and the nodes need, then the others.
 //! Without Ready nodes, a controller-manager would evict pods.
+
+use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
 
 use super::{
-    batches::restart_in_batches,
-    controllers, faults,
+    faults,
     holders::{self, Holding},
     hosts::{DueWithin, is_outage, read_hosts},
-    outdated::Outdated,
     reach::Before,
     readers::{is_stale, keeps_expired_connections},
     self_signed::{self, DuePair, is_made_by_kubelet, kubelet_of},
@@ -16,7 +16,7 @@ use super::{
 use crate::{
     actions::{
         conditions::{CertsServed, LeasesRenewed, NodesReady, SETTLES, ServedFrom, not_renewed},
-        restart::{Daemon, RestartIdle},
+        restart::Daemon,
         wait::Condition,
     },
     cluster::{Ports, Role},
@@ -27,7 +27,10 @@ use crate::{
         transition::ProcessId,
     },
     remote::{Reader, Target, kube::KubeLook, script::processes::Program},
-    steps::prelude::*,
+    steps::{
+        prelude::*,
+        rollout::{HostRestarts, Kubelet, Restarts, earlier::FirstListings, restart_in_batches},
+    },
 };
 
 pub const NODES: About = About::new("certs.nodes", Risk::Disruptive, EtcdNeed::NotNeeded);
@@ -36,28 +39,21 @@ pub const REST: About = About::new("certs.restart", Risk::Disruptive, EtcdNeed::
 /// Restarts kubelets, apiservers that cannot continue, and other static pods: one of them can hold the address of the API.
 pub struct RestartNodes {
     pub due: DueWithin,
-    pub outdated: Outdated,
+    pub outdated: FirstListings,
 }
 
 /// Restarts all other components, and checks the certificate of each port, the Leases and the connections to the kubelets.
 pub struct RestartRest {
     pub due: DueWithin,
     pub before: Before,
-    pub outdated: Outdated,
-}
-
-/// A component that must restart.
-struct Stale {
-    daemon: Daemon,
-    /// Self-signed certificate that a kubelet makes again at this restart.
-    pair: Option<DuePair>,
+    pub outdated: FirstListings,
 }
 
 /// The components that must restart, and the state that the cluster must have afterwards.
 pub struct Pending<C> {
-    restarts: Vec<Stale>,
-    /// Other static pods, each with its restart.
-    pods: Vec<Holding>,
+    hosts: Vec<HostRestarts>,
+    /// The kubelets that make a new self-signed certificate at a restart of their own.
+    pairs: Vec<(Daemon, DuePair)>,
     goal: C,
     missing: Vec<String>,
     /// Problems that the step does not fix.
@@ -65,20 +61,26 @@ pub struct Pending<C> {
 }
 
 impl<C: Condition> Pending<C> {
-    async fn new(cx: &Ctx, restarts: Vec<Stale>, pods: Vec<Holding>, goal: C) -> Result<Self> {
-        let missing = if restarts.is_empty() && pods.is_empty() { cx.missing(&goal).await? } else { Vec::new() };
-        Ok(Self { restarts, pods, goal, missing, remarks: Vec::new() })
+    async fn new(cx: &Ctx, hosts: Vec<HostRestarts>, pairs: Vec<(Daemon, DuePair)>, goal: C) -> Result<Self> {
+        let mut pending = Self { hosts, pairs, goal, missing: Vec::new(), remarks: Vec::new() };
+        if pending.names().is_empty() {
+            pending.missing = cx.missing(&pending.goal).await?;
+        }
+        Ok(pending)
+    }
+
+    fn names(&self) -> Vec<String> {
+        let pairs = self.pairs.iter().map(|(kubelet, _)| format!("kubelet ({})", kubelet.host));
+        let all: BTreeSet<_> = self.hosts.iter().flat_map(HostRestarts::names).chain(pairs).collect();
+        all.into_iter().collect()
     }
 
     fn probe(&self, cx: &Ctx, done: &str) -> Probe {
         let done =
             if faults::remaining(cx).is_empty() { done } else { trs!("done as far as the remaining faults allow") };
-        let components =
-            self.restarts.iter().map(|Stale { daemon, .. }| (daemon.program.name().to_owned(), &daemon.host));
-        let pods = self.pods.iter().map(|pod| (pod.name(), &pod.host));
-        let old = join(components.chain(pods).map(|(name, host)| format!("{name} ({host})")));
+        let old = self.names();
         if !old.is_empty() {
-            Probe::Todo(tr!("still running with old certificates: {old}", old))
+            Probe::Todo(tr!("still running with old certificates: {old}", old = some_of(&old)))
         } else if self.missing.is_empty() {
             Probe::Done([&[done.to_owned()], &self.remarks[..]].concat().join("; "))
         } else {
@@ -86,79 +88,74 @@ impl<C: Condition> Pending<C> {
         }
     }
 
-    fn unavailable(&self, cx: &Ctx) -> Option<String> {
-        let has = |program| self.restarts.iter().any(|stale| stale.daemon.program == program);
-        let api = match cx.answering().count() {
-            1 => trs!("the whole API, for about 30 s"),
-            _ => trs!("one apiserver at a time, for about 30 s"),
+    async fn plan_restarts(&self, cx: &Ctx, plan: &mut Plan) {
+        let restarts = Restarts {
+            hosts: &self.hosts,
+            is_outage: is_outage(cx),
+            apis: cx.answering().filter_map(|master| faults::api_of(cx, master)).collect(),
+            admin: faults::admin_apis(cx).into_iter().next(),
         };
-        let has_controllers = has(Program::ControllerManager) || has(Program::Scheduler);
-        let parts = [
-            has(Program::Apiserver).then_some(api),
-            has(Program::Kubelet).then_some(trs!("`kubectl logs` and `exec` on each node, for a few seconds")),
-            (!self.pods.is_empty()).then_some(trs!(
-                "one of the listed static pods at a time, and any virtual IP that it holds, for a few seconds"
-            )),
-            has_controllers.then_some(trs!("the scheduler and the controllers, for about 20 s")),
-        ];
-        let parts = parts.into_iter().flatten().collect::<Vec<_>>().join("; ");
-        (!parts.is_empty()).then(|| tr!("{parts}. Pods keep running", parts))
+        restarts.plan(cx, plan).await;
     }
 }
 
+/// What happens to the kubelet of a host, and its self-signed certificate if that is due.
 async fn kubelet_restart(
     cx: &Ctx,
     remote: &Reader,
     node: &Node,
     seen: &HostSeen,
     RestartNodes { due, outdated }: &RestartNodes,
-) -> Result<Option<Stale>> {
+) -> Result<(Kubelet, Option<DuePair>)> {
     // This also remembers the other components of the host, before the first of them restarts.
     let earlier = outdated.components(node, seen);
+    let stays = Ok((Kubelet::Stays, None));
     if faults::stays_down(cx, node, Program::Kubelet) {
-        return Ok(None);
+        return stays;
     }
     let backup = self_signed::backup(cx, node).await?;
     let pair = DuePair::find(cx, remote, node, seen, &backup, *due).await?;
     if let Some(kubelet) = kubelet_of(seen) {
         let has_lost_pair = ProcessId::of(kubelet).is_some_and(|process| earlier.predates(process, &backup, false));
         let is_old = pair.is_some() || has_lost_pair || is_stale(cx, remote, node, seen, kubelet, outdated).await?;
-        let daemon = if is_old { cx.daemon(node, kubelet) } else { None };
-        return Ok(daemon.map(|daemon| Stale { daemon, pair }));
+        if !is_old || !kubelet.is_managed() {
+            return stays;
+        }
+        // In an outage, the API comes first. It needs no self-signed certificate, so these follow host by host.
+        return Ok((if pair.is_none() || is_outage(cx) { Kubelet::Restarts } else { Kubelet::Stays }, pair));
     }
     // Its package can be installed there, but it has never been set up.
     if node.role == Role::Etcd {
-        return Ok(None);
+        return stays;
     }
     // A kubelet whose certificate has expired ends at its start. In a cluster that works, a stopped one stays stopped.
     let state = cx.on(&node.name).unit(&cx.layout(node).kube.kubelet_unit()).await?;
-    let must_run = state.boots() && (is_outage(cx) || state.active != "inactive");
-    Ok(must_run.then(|| Stale { daemon: cx.kubelet(&node.name), pair }))
+    if state.boots() && (is_outage(cx) || state.active != "inactive") { Ok((Kubelet::Starts, pair)) } else { stays }
 }
 
-/// Restarts of these programs. An apiserver is included if its loopback certificate has fewer `days` left.
+/// The outdated ones among these programs, for each host. An apiserver is included if its loopback certificate has fewer
+/// `days` left.
 async fn find_stale(
     cx: &Ctx,
     remote: &Reader,
     hosts: &[(&Node, HostSeen)],
     programs: &[Program],
     days: i64,
-    outdated: &Outdated,
-) -> Result<Vec<Stale>> {
-    let mut checks = Vec::new();
-    for program in programs {
-        for (node, seen) in hosts {
-            for component in seen.components.running().filter(|c| c.program == *program) {
-                checks.push(async move {
-                    let is_old = component.loopback_days(&seen.facts, seen.now()).is_some_and(|left| left < days)
-                        || keeps_expired_connections(cx, node, component)
-                        || is_stale(cx, remote, node, seen, component, outdated).await?;
-                    Result::<_>::Ok(if is_old { faults::restartable(cx, node, component) } else { None })
-                });
+    outdated: &FirstListings,
+) -> Result<Vec<HostRestarts>> {
+    let checks = hosts.iter().map(|(node, seen)| async move {
+        let mut due = HostRestarts::none(node);
+        for component in seen.components.running().filter(|one| programs.contains(&one.program)) {
+            let is_old = component.loopback_days(&seen.facts, seen.now()).is_some_and(|left| left < days)
+                || keeps_expired_connections(cx, node, component)
+                || is_stale(cx, remote, node, seen, component, outdated).await?;
+            if is_old && faults::is_restartable(cx, node, component) {
+                due.add(component);
             }
         }
-    }
-    Ok(try_join_all(checks).await?.into_iter().flatten().map(|daemon| Stale { daemon, pair: None }).collect())
+        Ok(due)
+    });
+    try_join_all(checks.collect::<Vec<_>>()).await
 }
 
 /// Whether a node must be Ready afterwards. It may have had another problem before. A host for etcd alone is not a node.
@@ -193,17 +190,24 @@ impl StepOn<Cluster> for RestartNodes {
         let hosts = read_hosts(cx, remote).await?;
         let kubelets = try_join_all(hosts.iter().map(|(node, seen)| kubelet_restart(cx, remote, node, seen, self)));
         let apiservers = find_stale(cx, remote, &hosts, &[Program::Apiserver], 0, &self.outdated);
-        let (kubelets, apiservers, mut pods) =
+        let (kubelets, mut restarts, holdings) =
             tokio::try_join!(kubelets, apiservers, holders::find_stale(cx, remote, &hosts, &self.outdated))?;
         self.outdated.let_files_age().await;
+        let (mut pods, mut others): (Vec<_>, Vec<_>) = holdings.into_iter().partition(|one| one.restart.is_some());
+        let mut pairs = Vec::new();
         let mut nodes = Vec::new();
         let mut cut_off = Vec::new();
-        for ((node, seen), restart) in hosts.iter().zip(&kubelets) {
-            let runs = seen.components.running().any(|c| c.program == Program::Kubelet);
-            if !runs && restart.is_none() {
+        for (((node, seen), (kubelet, pair)), due) in hosts.iter().zip(kubelets).zip(&mut restarts) {
+            due.kubelet = kubelet;
+            pairs.extend(pair.map(|pair| (cx.kubelet(&node.name), pair)));
+            let own = pods.extract_if(.., |pod| pod.host == node.name);
+            if !seen.components.runs(Program::Kubelet) && kubelet == Kubelet::Stays {
                 // Nothing would start their containers again.
-                pods.iter_mut().filter(|pod| pod.host == node.name).for_each(|pod| pod.restart = None);
-            } else if is_cut_off(cx, remote, node, seen).await? {
+                others.extend(own);
+                continue;
+            }
+            due.containers.extend(own.filter_map(Holding::into_restart));
+            if is_cut_off(cx, remote, node, seen).await? {
                 cut_off.push(&node.name);
             } else if must_be_ready(cx, node) {
                 nodes.push(node.address);
@@ -211,8 +215,6 @@ impl StepOn<Cluster> for RestartNodes {
         }
         let goal =
             NodesReady { apiservers: cx.answering().filter_map(|master| faults::api_of(cx, master)).collect(), nodes };
-        let restarts = kubelets.into_iter().flatten().chain(apiservers).collect();
-        let (pods, others): (Vec<_>, Vec<_>) = pods.into_iter().partition(|pod| pod.restart.is_some());
         let cut_off = (!cut_off.is_empty()).then(|| {
             tr!(
                 "these nodes connect to the API only through an unreachable master, and their pods may be \
@@ -221,7 +223,7 @@ impl StepOn<Cluster> for RestartNodes {
             )
         });
         let remarks = cut_off.into_iter().chain(holders::remark(&others)).collect();
-        Ok(Pending { remarks, ..Pending::new(cx, restarts, pods, goal).await? })
+        Ok(Pending { remarks, ..Pending::new(cx, restarts, pairs, goal).await? })
     }
 
     /// A kubelet that works again starts pods, and the later steps need the API.
@@ -238,40 +240,28 @@ impl StepOn<Cluster> for RestartNodes {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
-        plan.view.unavailable = seen.unavailable(cx);
+        seen.plan_restarts(cx, plan).await;
         for remark in seen.remarks {
             plan.warn(remark);
         }
-        if seen.restarts.iter().any(|stale| stale.pair.is_some()) {
-            plan.note(trs!("a kubelet with a self-signed serving certificate generates a new certificate and key"));
-        } else {
+        if seen.pairs.is_empty() {
             plan.show_no_undo(trs!("not needed: it only restarts components"));
-        }
-        let is_kubelet = |stale: &&Stale| stale.daemon.program == Program::Kubelet;
-        let kubelets: Vec<_> = seen.restarts.iter().filter(is_kubelet).map(|stale| stale.daemon.clone()).collect();
-        let nodes = kubelets.iter().filter_map(|kubelet| cx.cluster.node(&kubelet.host));
-        let reporting = nodes.filter(|node| seen.goal.nodes.contains(&node.address));
-        let names: Vec<_> = reporting.map(|node| node_name(cx, node)).collect();
-        let mut in_turn = seen.restarts;
-        if is_outage(cx) {
-            // The API comes first. It needs no self-signed certificate, so these follow host by host.
-            plan.in_batches(
-                cx.cluster.batches_in_outage(),
-                kubelets.iter().map(|kubelet| RestartIdle(kubelet.restart())),
-            );
-            in_turn.retain(|stale| stale.pair.is_some() || !is_kubelet(&stale));
-        }
-        let (apiservers, kubelets): (Vec<_>, Vec<_>) = in_turn.into_iter().partition(|stale| !is_kubelet(&stale));
-        // The kubelets may need a pod's virtual IP, but the pod needs a kubelet that runs.
-        let has_kubelet = |pod: &Holding| is_outage(cx) || cx.observed.host(&pod.host).and_then(kubelet_of).is_some();
-        let (early, late): (Vec<_>, Vec<_>) = seen.pods.into_iter().partition(has_kubelet);
-        restart_pods(early, plan);
-        if is_outage(cx) {
-            restart_in_turn(cx, apiservers.into_iter().chain(kubelets), plan);
         } else {
-            restart_in_turn(cx, kubelets.into_iter().chain(apiservers), plan);
+            plan.note(trs!("a kubelet with a self-signed serving certificate generates a new certificate and key"));
+            let logs = trs!("`kubectl logs` and `exec` on each node, for a few seconds");
+            plan.view.unavailable.get_or_insert_with(|| tr!("{parts}. Pods keep running", parts = logs));
         }
-        restart_pods(late, plan);
+        let has_pair = |host: &HostRestarts| seen.pairs.iter().any(|(kubelet, _)| kubelet.host == host.node.name);
+        let restarted = seen.hosts.iter().filter(|host| host.has_outdated_kubelet() || has_pair(host));
+        let reporting = restarted.map(|host| &host.node).filter(|node| seen.goal.nodes.contains(&node.address));
+        let names: Vec<_> = reporting.map(|node| node_name(cx, node)).collect();
+        restart_in_batches(
+            cx,
+            seen.pairs,
+            |(kubelet, _)| kubelet,
+            plan,
+            |plan, (kubelet, pair)| pair.replace(cx, &kubelet, plan),
+        );
         let Some(api) = faults::any_api(cx) else { return Ok(()) };
         plan.wait(seen.goal, SETTLES);
         // Without a controller-manager, a silent node stays Ready.
@@ -288,25 +278,6 @@ fn node_name(cx: &Ctx, node: &Node) -> String {
     registered
         .find(|known| known.has_address(node.address))
         .map_or_else(|| cx.cluster.node_name(node), |n| n.name.clone())
-}
-
-fn restart_in_turn(cx: &Ctx, all: impl Iterator<Item = Stale>, plan: &mut Plan) {
-    restart_in_batches(
-        cx,
-        all,
-        |stale| &stale.daemon,
-        plan,
-        |plan, Stale { daemon, pair }| match pair {
-            Some(pair) => pair.replace(cx, &daemon, plan),
-            None => plan.restart(&daemon),
-        },
-    );
-}
-
-fn restart_pods(pods: Vec<Holding>, plan: &mut Plan) {
-    for restart in pods.into_iter().filter_map(|pod| pod.restart) {
-        plan.add(restart);
-    }
 }
 
 /// The Leases of the controller-manager and the scheduler, if these ran before, or only the outage has stopped them.
@@ -379,7 +350,7 @@ impl StepOn<Cluster> for RestartRest {
             }
         }
         let mut pending = Pending::new(cx, restarts, Vec::new(), CertsServed(ports)).await?;
-        if pending.restarts.is_empty() && pending.missing.is_empty() {
+        if pending.names().is_empty() && pending.missing.is_empty() {
             if let Some(leaders) = leaders(cx) {
                 pending.missing = leaderless(cx, &leaders).await;
             }
@@ -400,12 +371,7 @@ impl StepOn<Cluster> for RestartRest {
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
-        plan.view.unavailable = seen.unavailable(cx);
-        let is_idle = |stale: &Stale| is_outage(cx) && controllers::PROGRAMS.contains(&stale.daemon.program);
-        let (idle, working): (Vec<_>, Vec<_>) = seen.restarts.into_iter().partition(is_idle);
-        let idle: Vec<_> = idle.into_iter().map(|stale| stale.daemon).collect();
-        controllers::restart_together(cx, &idle, plan).await;
-        restart_in_turn(cx, working.into_iter(), plan);
+        seen.plan_restarts(cx, plan).await;
         if let Some(leaders) = leaders(cx).filter(|leaders| !leaders.names.is_empty()) {
             plan.wait(leaders, SETTLES);
         }

@@ -4,7 +4,14 @@
 use std::path::PathBuf;
 
 use super::{due::Due, hosts::now};
-use crate::{actions::renew::Successor, cluster::HostName, pki::CertInfo};
+use crate::{cluster::HostName, pki::CertInfo};
+
+/// The renewed certificate in another file.
+pub struct Successor {
+    pub host: HostName,
+    pub path: PathBuf,
+    pub cert: CertInfo,
+}
 
 /// A certificate of one of the cluster's CAs that is not due.
 pub(super) struct Fresh<'a> {

@@ -9,7 +9,7 @@ use crate::{
         etcd::Member,
         op::{RestoreOp, UnitVerb},
     },
-    steps::prelude::*,
+    steps::{prelude::*, rollout::HostRestarts},
 };
 
 pub const ABOUT: About = About::new("repair.services", Risk::Disruptive, EtcdNeed::NotNeeded);
@@ -31,7 +31,9 @@ impl KickServices {
 fn add_restart(cx: &Ctx, node: &Node, program: Program, plan: &mut Plan) -> bool {
     let Some(seen) = cx.observed.host(&node.name) else { return false };
     let Some(component) = seen.components.get(program) else { return false };
-    let Some((daemon, process)) = cx.daemon(node, component).zip(component.process.as_ref()) else { return false };
+    if !component.is_managed() || !component.is_running() {
+        return false;
+    }
     if program == Program::Etcd {
         let voters = cx.cluster.members().count();
         // With the repaired files, the guard can reach a member that the check could not.
@@ -41,19 +43,14 @@ fn add_restart(cx: &Ctx, node: &Node, program: Program, plan: &mut Plan) -> bool
             plan.stops_etcd.push(node.name.clone());
         }
     }
-    if cx.observed.nodes.is_ok()
+    let restarts = HostRestarts::with(node, [component]);
+    let is_sound = cx.observed.nodes.is_ok()
         && seen.outages.is_empty()
-        && (program == Program::Etcd || cx.observed.works(&cx.cluster, node))
-    {
-        plan.restart(&daemon);
-    } else if daemon.is_unit() || program == Program::Etcd {
-        plan.restart_without_wait(&daemon);
-        return !daemon.is_unit();
-    } else {
-        // Without the API, kubelet takes minutes to stop a pod, or does not stop it at all.
-        plan.run(&node.name, RestoreOp::EndProcess { program, pid: process.pid, start: process.start });
-        return true;
+        && (program == Program::Etcd || cx.observed.works(&cx.cluster, node));
+    if !is_sound {
+        return restarts.plan_unwatched(cx, plan);
     }
+    restarts.plan_alone(cx, plan);
     false
 }
 

@@ -5,18 +5,17 @@ use crate::{
     actions::{
         apiserver::own,
         conditions::{CertsServed, SETTLES, ServedFrom},
-        recycle::Outdated,
     },
-    inspect::transition::ProcessId,
+    inspect::Holds,
     remote::kube::KubeLook,
-    steps::{prelude::*, transition::recycle},
+    steps::{
+        prelude::*,
+        rollout::{HostRestarts, undo_restarts},
+    },
 };
 
 pub const ABOUT: About = About::new("san.verify", Risk::ReadOnly, EtcdNeed::NotNeeded);
 pub const RESTART: About = About::new("san.restart", Risk::Disruptive, EtcdNeed::NotNeeded);
-
-/// The minor version of Kubernetes since which an apiserver reloads its serving certificate.
-const RELOADS_SINCE: u32 = 17;
 
 pub struct Verify {
     pub change: super::SanChange,
@@ -31,7 +30,7 @@ pub async fn reloads(cx: &Ctx, master: &Node) -> Result<bool> {
     let version = async { KubeLook::open(&cx.remote, &cx.api_at(master)).await?.get("/version").await }.await;
     // It may be unreachable because of the very name that it lacks.
     let minor = version.ok().and_then(|version| version["minor"].as_str()?.trim_end_matches('+').parse::<u32>().ok());
-    Ok(!component.mounts_alone(&path) && minor.is_some_and(|minor| minor >= RELOADS_SINCE))
+    Ok(!component.loads(&path, Holds::ServingCertificate, minor).needs_restart())
 }
 
 fn served<'n>(cx: &Ctx, masters: impl IntoIterator<Item = &'n Node>) -> Result<CertsServed> {
@@ -60,17 +59,11 @@ impl StepOn<Node> for Restart {
 
     async fn preview(&self, cx: &Ctx, master: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
         let (component, path) = apiserver(cx, master)?;
-        let is_alone = cx.answering().count() == 1;
-        let api = if is_alone {
-            trs!("the whole API, for about 30 s")
-        } else {
-            trs!("one apiserver at a time, for about 30 s")
-        };
-        plan.view.unavailable = Some(api.into());
-        plan.add(recycle(cx, master, &[component], Outdated::AllBut(Vec::new())));
+        let restarts = [HostRestarts::with(master, [component])];
+        plan.view.unavailable = HostRestarts::impact(cx, &restarts);
+        restarts[0].plan_alone(cx, plan);
         plan.undo_run(&master.name, cx.restore(&CERTS, &path));
-        let old = Vec::from_iter(ProcessId::of(component));
-        plan.undo(UndoAction::Recycle { recycle: recycle(cx, master, &[component], Outdated::AllBut(old)).into() });
+        undo_restarts(cx, &restarts, plan);
         Ok(())
     }
 }

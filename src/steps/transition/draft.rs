@@ -2,8 +2,9 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{FileChange, Transition, leftovers, objects, readers, workloads};
+use super::{Transition, leftovers, objects, readers, workloads};
 use crate::{
+    change::FileChange,
     cluster::Role,
     formats::{
         kubeconfig::{Kubeconfig, Pem},
@@ -11,11 +12,12 @@ use crate::{
         substitution::Substitution,
     },
     inspect::{
-        HostSeen,
+        Holds, HostSeen,
         transition::{Document, HostSurvey, Pending, Survey, Work},
         workloads::{Clients, Marks},
     },
-    pki::{CertInfo, PrivateKey, sha256_hex},
+    pki::{CertInfo, PrivateKey},
+    remote::SecretBytes,
     steps::{
         certs::{identity::Identities, verify::unavailable_services},
         prelude::*,
@@ -101,6 +103,9 @@ impl<'c> Draft<'c> {
                 (one.path().starts_with(&self.cx.layout(*node).kube.manifests), one.path().to_owned())
             });
             all.extend(own);
+        }
+        if !self.transition.substitution.addresses.is_empty() {
+            all.iter_mut().filter(|one| one.holds == Holds::Settings).for_each(|one| one.holds = Holds::Addresses);
         }
         all
     }
@@ -237,9 +242,8 @@ fn change(host: &HostSurvey, old: &Document, text: String) -> Option<FileChange>
     if text == old.text() {
         return None;
     }
-    let file = FileState { sha256: Some(sha256_hex(text.as_bytes())), ..old.file.clone() };
-    let balancer = host.balancers.iter().find(|one| one.files.iter().any(|own| own.on_host == file.path)).cloned();
-    Some(FileChange { host: host.node.name.clone(), old: old.clone(), new: Document::new(file, text), balancer })
+    let balancer = host.balancers.iter().find(|one| one.files.iter().any(|own| own.on_host == old.file.path)).cloned();
+    Some(FileChange { balancer, ..FileChange::new(&host.node.name, old.clone(), SecretBytes::new(text.into_bytes())) })
 }
 
 /// Whether it is a kubeconfig with a certificate that the substitution cannot see.

@@ -19,5 +19,4 @@ mod workloads;
 
 pub(super) use draft::Draft;
 pub(super) use leaves::Leaf;
-pub use model::{FileChange, Transition};
-pub(super) use readers::recycle;
+pub use model::Transition;

@@ -1,13 +1,14 @@
 //! What a transition has decided before its first step.
 
 use crate::{
+    change::{FileChange, Order, Rollout, WayBack},
     formats::substitution::Substitution,
     inspect::{
-        transition::{Document, Pods, Purpose, Record, Round, Vaults, Work},
+        transition::{Pods, Purpose, Record, Round, Vaults, Work},
         workloads::{Accepted, WorkloadName},
     },
-    pki::{CertInfo, token::PublicKey},
-    remote::{op::Balancer, tls::ClientIdentity},
+    pki::token::PublicKey,
+    remote::tls::ClientIdentity,
     steps::{certs::reach::Before, prelude::*},
 };
 
@@ -51,6 +52,16 @@ pub struct Transition {
 }
 
 impl Transition {
+    pub(super) fn rollout(&self, cx: &Ctx) -> Rollout {
+        let has_moved = |node: &&Node| self.substitution.addresses.values().any(|address| *address == node.address);
+        Rollout {
+            files: self.files.clone(),
+            order: Order::WriteAllThenRestart,
+            way_back: self.undo_until.map_or(WayBack::Forward { attempt: self.record.serial }, WayBack::UndoUntil),
+            idle: cx.cluster.masters.keep.iter().filter(has_moved).map(|node| node.name.clone()).collect(),
+        }
+    }
+
     /// Whether the latest rotation has reached its last round.
     pub(super) fn has_dropped(&self) -> bool {
         self.record.rotation.as_ref().is_some_and(|rotation| rotation.round == Round::Drop)
@@ -69,34 +80,5 @@ impl Transition {
             Some(Work::Move) => tr!("restore the old addresses, and run the repair again"),
             Some(Work::Extension) | None => return,
         };
-    }
-}
-
-#[derive(Clone)]
-pub struct FileChange {
-    pub host: HostName,
-    pub old: Document,
-    pub new: Document,
-    /// The proxy or load balancer that has to reload it.
-    pub balancer: Option<Balancer>,
-}
-
-impl FileChange {
-    pub fn path(&self) -> &Path {
-        &self.new.file.path
-    }
-
-    /// Whether it adds or removes a CA. Their order does not matter to a reader.
-    pub(super) fn changes_trust(&self) -> bool {
-        let has_more =
-            |one: &Document, other: &Document| one.certs().any(|ca| ca.is_ca && other.certs().all(|own| own != ca));
-        has_more(&self.old, &self.new) || has_more(&self.new, &self.old)
-    }
-
-    /// Each certificate that gets a successor, with that successor.
-    pub(super) fn replaced(&self) -> impl Iterator<Item = (&CertInfo, &CertInfo)> {
-        let [old, new] = [&self.old, &self.new].map(|document| document.certs().filter(|cert| !cert.is_ca));
-        let cas = self.old.certs().filter_map(|old| Some((old, self.new.certs().find(|new| new.is_same_ca(old))?)));
-        old.zip(new).chain(cas).filter(|(old, new)| old != new)
     }
 }

@@ -2,26 +2,22 @@
 
 use futures::TryStreamExt;
 
-use super::{Draft, FileChange};
+use super::Draft;
 use crate::{
-    actions::{
-        detour::Detour,
-        recycle::{Outdated, Recycle},
-        restore::Part,
-    },
+    change::FileChange,
     cluster::Role,
     formats::hosts_file,
     inspect::{
-        Component, HostSeen, POD_PROGRAMS, Runs, side_by_side,
+        HostSeen, POD_PROGRAMS, side_by_side,
         transition::{HostSurvey, Pending, Runner},
     },
     remote::Program,
-    steps::{certs::holders, prelude::*},
+    steps::{
+        certs::holders,
+        prelude::*,
+        rollout::readers::{OF_NODES, must_restart},
+    },
 };
-
-pub(super) const OF_NODES: [Program; 2] = [Program::Kubelet, Program::Proxy];
-pub(super) const SERVERS: [Program; 2] = [Program::Apiserver, Program::Etcd];
-pub(super) const LEADERS: [Program; 2] = [Program::ControllerManager, Program::Scheduler];
 
 /// The network plugin's files, which no component reads.
 const OF_NETWORK: [&str; 2] = ["/etc/cni", "/etc/calico"];
@@ -84,46 +80,10 @@ pub(super) async fn add_due(draft: &mut Draft<'_>, pending: &mut Pending) -> Res
 }
 
 fn reads(host: &HostSurvey, seen: &HostSeen, program: Program, change: &FileChange) -> bool {
-    let component = seen.components.get(program);
-    let needs = seen.needs.as_ref().filter(|needs| needs.component(program).is_some());
-    host.paths_of(change.path()).any(|path| {
-        let is_named = component.is_some_and(|component| component.names(path));
-        let is_source =
-            component.and_then(|component| component.source.as_ref()).is_some_and(|source| source.path() == path);
-        match (program, needs) {
-            // It reads its certificates at each handshake, and ignores its list of members while it has data.
-            (Program::Etcd, _) => is_named && change.changes_trust(),
-            _ if path == Path::new(hosts_file::PATH) => program != Program::Apiserver,
-            (_, Some(needs)) => {
-                is_named || is_source || needs.files.get(path).is_some_and(|file| file.readers.contains(&program))
-            }
-            (_, None) => OF_NETWORK.iter().all(|dir| !path.starts_with(dir)),
-        }
+    let has_needs = seen.needs.as_ref().is_some_and(|needs| needs.component(program).is_some());
+    host.paths_of(change.path()).any(|path| match seen.components.get(program) {
+        Some(component) if has_needs || program == Program::Etcd => must_restart(seen, component, path, change.holds),
+        // Its configuration has not been read, so it can name any file.
+        _ => OF_NETWORK.iter().all(|dir| !path.starts_with(dir)),
     })
-}
-
-/// The restart of these components of one host.
-pub(in crate::steps) fn recycle(cx: &Ctx, node: &Node, components: &[&Component], outdated: Outdated) -> Recycle {
-    let apiserver = components.iter().find(|one| one.program == Program::Apiserver);
-    let delay = apiserver.and_then(|one| one.flag("shutdown-delay-duration")?.parse::<jiff::SignedDuration>().ok());
-    // The apiserver ends first, so that its clients move on instead of waiting for its etcd.
-    let mut ordered = components.to_vec();
-    ordered.sort_by_key(|one| one.program != Program::Apiserver);
-    let serves = apiserver.is_some_and(|one| one.is_listening()) && cx.answering().count() > 1;
-    Recycle {
-        host: node.name.to_string(),
-        parts: ordered.iter().filter_map(|one| Part::of(one, cx.layout(node).kube.kubelet_unit())).collect(),
-        outdated,
-        delay: delay.and_then(|delay| u32::try_from(delay.as_secs().min(600)).ok()).unwrap_or(0),
-        api: apiserver.map(|_| cx.api_at(node)),
-        detours: if serves {
-            Detour::around(&cx.observed.balancers, &node.name, cx.cluster.api_port(node))
-        } else {
-            Vec::new()
-        },
-    }
-}
-
-pub(super) fn is_pod(component: &Component) -> bool {
-    matches!(component.runs, Runs::StaticPod(_))
 }

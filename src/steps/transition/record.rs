@@ -15,7 +15,7 @@ use crate::{
         Op, Put, SecretBytes,
         op::{FileWrite, Owner},
     },
-    steps::prelude::*,
+    steps::{prelude::*, rollout::changed_since},
 };
 
 /// The change counts as unfinished from here on, so an approval that excludes its restarts must not begin it.
@@ -73,7 +73,7 @@ impl StepOn<Cluster> for Begin {
         if all.iter().all(|record| record == wanted) {
             Probe::Done(tr!("the masters have recorded the change"))
         } else if all.iter().any(|record| record.serial >= wanted.serial && record != wanted) {
-            Probe::Blocked(vec![super::files::changed_since(None, Record::PATH.as_ref())])
+            Probe::Blocked(vec![changed_since(None, Record::PATH.as_ref())])
         } else {
             Probe::Todo(tr!("the change has not begun yet"))
         }

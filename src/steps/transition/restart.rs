@@ -1,35 +1,26 @@
-//! Restarts the readers of a transition's files: kubelets, then etcd and the apiservers, then everything that needs the API.
+//! Finds the readers that a transition has recorded and that have not restarted yet, and restarts them.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use futures::TryStreamExt;
 
-use super::{
-    Transition,
-    readers::{LEADERS, SERVERS, is_pod, recycle},
-    record,
-};
+use super::{Transition, record};
 use crate::{
-    actions::{
-        batch::Batch,
-        conditions::{ApiserverHealthy, SETTLES},
-        recycle::{AtOnce, Outdated, RecycleLeaders},
-        restart::{Daemon, RestartIdle},
-        restart_in_pod::RestartInPod,
-        run::RunOps,
-    },
-    cluster::{Role, quorum},
+    actions::restart_in_pod::RestartInPod,
+    cluster::quorum,
     formats::addresses,
     inspect::{
-        Component, Components, read_running, side_by_side,
+        Component, Components, Runs, read_running, side_by_side,
         transition::{ProcessId, Record, Runner, Wave, Work},
     },
     remote::{
         Program, clean,
         etcd::{Member, Membership},
-        op::UnitVerb,
     },
-    steps::{certs::batches::restart_in_batches, prelude::*},
+    steps::{
+        prelude::*,
+        rollout::{HostRestarts, Kubelet, Restarts},
+    },
 };
 
 pub const READERS: About = About::new("change.restart", Risk::Disruptive, EtcdNeed::NotNeeded);
@@ -40,34 +31,15 @@ pub struct Restart {
     pub transition: Arc<Transition>,
 }
 
-/// What is outdated or stopped on one host.
-struct Stale {
-    node: Node,
-    components: Vec<Component>,
-    /// Whether kubelet should run, and does not.
-    lacks_kubelet: bool,
-    containers: Vec<RestartInPod>,
-    processes: Vec<ProcessId>,
-}
-
-impl Stale {
-    fn of(&self, programs: &[Program]) -> Vec<&Component> {
-        self.components.iter().filter(|one| programs.contains(&one.program)).collect()
-    }
-
-    fn names(&self) -> Vec<String> {
-        let programs =
-            self.components.iter().map(|one| one.program).chain(self.lacks_kubelet.then_some(Program::Kubelet));
-        let all = programs
-            .map(|program| program.name().to_owned())
-            .chain(self.containers.iter().map(|one| one.container.name.clone()));
-        all.map(|name| format!("{name} ({})", self.node.name)).collect()
-    }
-}
-
 pub struct State {
     record: Record,
-    hosts: Vec<Stale>,
+    hosts: Vec<HostRestarts>,
+    /// The outdated processes of each host, including those that a later run restarts.
+    processes: BTreeMap<String, Vec<ProcessId>>,
+}
+
+fn is_pod(component: &Component) -> bool {
+    matches!(component.runs, Runs::StaticPod(_))
 }
 
 impl Restart {
@@ -87,65 +59,49 @@ impl Restart {
         has_all_files && moves.values().any(|new| used.contains(new)) && moves.keys().all(|old| !used.contains(old))
     }
 
-    async fn read_host(&self, cx: &Ctx, node: &Node, wave: &Wave) -> Result<Stale> {
+    async fn read_host(&self, cx: &Ctx, node: &Node, wave: &Wave) -> Result<HostRestarts> {
         let host = &node.name;
         let remote = cx.remote.cached();
         let running = Components::from(read_running(&remote, host).await?);
-        let installed = |program| cx.observed.host(host)?.components.get(program).cloned();
-        let mut stale = Stale {
-            node: node.clone(),
-            components: Vec::new(),
-            lacks_kubelet: false,
-            containers: Vec::new(),
-            processes: Vec::new(),
+        // A process with the flags of an older manifest is not recognized as its pod.
+        let installed = |program, process| {
+            let mut component = cx.observed.host(host)?.components.get(program).cloned()?;
+            component.process = process;
+            Some(component)
         };
+        let mut due = HostRestarts::none(node);
         for runner in wave.on(host) {
             match runner {
                 Runner::Component(Program::Kubelet) if !running.runs(Program::Kubelet) => {
-                    stale.lacks_kubelet = remote.on(host).unit(&cx.layout(node).kube.kubelet_unit()).await?.boots();
+                    if remote.on(host).unit(&cx.layout(node).kube.kubelet_unit()).await?.boots() {
+                        due.kubelet = Kubelet::Starts;
+                    }
                 }
                 Runner::Component(program) if running.get(*program).is_none() => {
-                    stale.components.extend(installed(*program).map(|mut stopped| {
-                        stopped.process = None;
-                        stopped
-                    }));
+                    due.components.extend(installed(*program, None));
                 }
                 Runner::Component(program) => {
-                    for component in running.of(*program).filter(|one| !self.has_followed(one)) {
-                        let Some(process) = ProcessId::of(component).filter(|id| wave.is_outdated(host, *id)) else {
-                            continue;
-                        };
-                        stale.processes.push(process);
-                        // A process with the flags of an older manifest is not recognized as its pod.
-                        stale.components.extend(if component.is_managed() {
-                            Some(component.clone())
-                        } else {
-                            installed(*program)
-                        });
+                    let is_outdated = |one: &&Component| {
+                        !self.has_followed(one) && ProcessId::of(one).is_some_and(|id| wave.is_outdated(host, id))
+                    };
+                    for one in running.of(*program).filter(is_outdated) {
+                        let known =
+                            if one.is_managed() { Some(one.clone()) } else { installed(*program, one.process.clone()) };
+                        if let Some(component) = known {
+                            due.add(&component);
+                        }
                     }
                 }
                 Runner::Container(container) => {
                     let all = remote.on(host).holders(Vec::new()).await?;
                     let main = all.iter().find(|one| one.container.as_ref() == Some(container));
-                    if let Some(process) = main
-                        .map(|one| ProcessId { pid: one.pid, start: one.start })
-                        .filter(|id| wave.is_outdated(host, *id))
-                    {
-                        stale.processes.push(process);
-                        stale.containers.push(RestartInPod {
-                            host: host.to_string(),
-                            container: container.clone(),
-                            api: None,
-                        });
-                    }
+                    let process = main.map(|one| ProcessId { pid: one.pid, start: one.start });
+                    let restart = RestartInPod { host: host.to_string(), container: container.clone(), api: None };
+                    due.containers.extend(process.filter(|id| wave.is_outdated(host, *id)).map(|id| (restart, id)));
                 }
             }
         }
-        if self.transition.precedes_restore || cx.observed.has_unusable_data(host) {
-            // The others could not become healthy without etcd. Their processes are still recorded as outdated.
-            stale.components.retain(|one| one.program == Program::Kubelet);
-        }
-        Ok(stale)
+        Ok(due)
     }
 }
 
@@ -159,99 +115,6 @@ pub(in crate::steps) fn missing_voters(etcd: &Membership, restarted: &[&HostName
     if etcd.leader().is_some() && total - names.len() <= quorum(total) { names } else { Vec::new() }
 }
 
-/// A kubelet that restarts also reads the manifests, and forgets the back-off of its pods.
-fn restart_kubelets(cx: &Ctx, hosts: &[&Stale], is_outage: bool, plan: &mut Plan) {
-    let due = hosts.iter().filter(|host| {
-        host.lacks_kubelet || host.components.iter().any(|one| one.program == Program::Kubelet || is_pod(one))
-    });
-    let kubelets: Vec<_> = due.map(|host| cx.kubelet(&host.node.name)).collect();
-    for host in hosts.iter().filter(|host| host.lacks_kubelet) {
-        plan.run(
-            &host.node.name,
-            Do::Systemctl { verb: UnitVerb::ResetFailed, unit: cx.layout(&host.node).kube.kubelet_unit() },
-        );
-    }
-    if is_outage {
-        plan.in_batches(cx.cluster.batches_in_outage(), kubelets.iter().map(|kubelet| RestartIdle(kubelet.restart())));
-    } else {
-        restart_in_turn(cx, kubelets, plan);
-    }
-}
-
-fn restart_in_turn(cx: &Ctx, daemons: Vec<Daemon>, plan: &mut Plan) {
-    restart_in_batches(cx, daemons, |daemon| daemon, plan, |plan, daemon| plan.restart(&daemon));
-}
-
-/// The hosts that serve nobody restart together, because they need each other for quorum. The others take turns.
-async fn restart_servers(cx: &Ctx, hosts: &[Stale], plan: &mut Plan) {
-    let due: Vec<_> =
-        hosts.iter().map(|host| (host, host.of(&SERVERS))).filter(|(_, servers)| !servers.is_empty()).collect();
-    if due.is_empty() {
-        return;
-    }
-    // A member that worked during the preflight check still takes its turn if there is an election right now.
-    let now = cx.etcd.glance().await;
-    let views: Vec<_> = now.iter().chain(&cx.observed.etcd).filter(|seen| seen.leader().is_some()).collect();
-    let mut idle = Vec::new();
-    let mut serving = Vec::new();
-    for (host, servers) in &due {
-        let mut restart = recycle(cx, &host.node, servers, Outdated::Only(host.processes.clone()));
-        let has_quorum =
-            views.iter().any(|seen| !restart.has_etcd() || seen.on(&host.node.name).is_some_and(Member::in_quorum));
-        if has_quorum {
-            serving.push(restart);
-        } else {
-            restart.detours.clear();
-            idle.push(AtOnce(restart));
-        }
-    }
-    plan.view.unavailable = Some(match cx.answering().count() {
-        count if count == 1 || views.is_empty() => tr!("etcd and the whole API, for about 30 s. Pods keep running"),
-        _ => tr!("one master at a time, for about 30 s; then the controllers and the scheduler. Pods keep running"),
-    });
-    let with_etcd = due.iter().filter(|(host, _)| !host.of(&[Program::Etcd]).is_empty());
-    // Until a restore is complete, the cluster file still lists the masters that it has left out.
-    let voters = cx.cluster.members().filter(|node| !cx.observed.is_lost(&cx.cluster, node.address)).count();
-    // Without quorum, there is none to show. But one or two voters can regain it before their restart, which then pauses it.
-    if !views.is_empty() || voters <= 2 {
-        plan.restarts_members(with_etcd.map(|(host, _)| host.node.name.clone()).collect(), voters);
-    }
-    plan.in_parallel(idle);
-    // An interrupted run can have left one of them starting.
-    let able = cx.answering().filter(|master| !cx.observed.has_unusable_data(&master.name));
-    for master in able.filter(|master| due.iter().all(|(host, _)| host.node != **master)) {
-        plan.wait(ApiserverHealthy(cx.api_at(master)), SETTLES);
-    }
-    serving.sort_by_key(|restart| {
-        hosts.iter().any(|host| {
-            host.node.name.as_str() == restart.host && host.of(&SERVERS).iter().all(|one| one.is_listening())
-        })
-    });
-    for restart in serving {
-        plan.add(restart);
-    }
-}
-
-fn restart_leaders(cx: &Ctx, hosts: &[Stale], plan: &mut Plan) {
-    let due = hosts.iter().filter(|host| !host.of(&LEADERS).is_empty());
-    let batch: Vec<_> =
-        due.map(|host| AtOnce(recycle(cx, &host.node, &host.of(&LEADERS), Outdated::AllBut(Vec::new())))).collect();
-    let is_whole = |program: &Program| {
-        hosts.iter().filter(|host| !host.of(&[*program]).is_empty()).count() == cx.cluster.masters.keep.len()
-    };
-    if !batch.is_empty() {
-        plan.add(RecycleLeaders {
-            batch: Batch(batch),
-            at: cx.api_at(cx.source()),
-            whole: LEADERS.into_iter().filter(is_whole).collect(),
-            hostnames: cx
-                .answering()
-                .filter_map(|master| Some(cx.observed.host(&master.name)?.facts.hostname.clone()))
-                .collect(),
-        });
-    }
-}
-
 impl StepOn<Cluster> for Restart {
     const ABOUT: &'static About = &READERS;
     type State = State;
@@ -261,8 +124,18 @@ impl StepOn<Cluster> for Restart {
         let wave = self.wave(&mut record).cloned().unwrap_or_default();
         let due = cx.staying_hosts().filter(|node| wave.on(&node.name).next().is_some());
         let reads: Vec<_> = due.map(|node| self.read_host(cx, node, &wave)).collect();
-        let hosts = side_by_side(reads).try_collect().await?;
-        Ok(State { record, hosts })
+        let mut hosts: Vec<HostRestarts> = side_by_side(reads).try_collect().await?;
+        let processes = hosts.iter().map(|host| (host.node.name.to_string(), host.processes())).collect();
+        for host in &mut hosts {
+            if self.transition.precedes_restore || cx.observed.has_unusable_data(&host.node.name) {
+                // They could not become healthy without etcd.
+                host.components.clear();
+            }
+            host.hasten_pods();
+            host.has_new_units = self.transition.work == Some(Work::Move)
+                || host.of(&[Program::ControllerManager]).into_iter().any(|one| !is_pod(one));
+        }
+        Ok(State { record, hosts, processes })
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
@@ -288,7 +161,7 @@ impl StepOn<Cluster> for Restart {
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, state: &State) -> Probe {
-        let names: Vec<_> = state.hosts.iter().flat_map(Stale::names).collect();
+        let names: Vec<_> = state.hosts.iter().flat_map(HostRestarts::names).collect();
         if names.is_empty() {
             Probe::Done(tr!("all affected components have restarted"))
         } else {
@@ -296,38 +169,22 @@ impl StepOn<Cluster> for Restart {
         }
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, State { mut record, hosts }: State, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, state: State, plan: &mut Plan) -> Result<()> {
+        let State { mut record, hosts, processes } = state;
         if let Some(wave) = self.wave(&mut record).filter(|wave| wave.outdated.is_none()) {
-            wave.outdated =
-                Some(hosts.iter().map(|host| (host.node.name.to_string(), host.processes.clone())).collect());
+            wave.outdated = Some(processes);
             record.serial += 1;
             record::write(cx, &record, plan)?;
         }
         self.transition.show_way_back(plan);
-        let is_move = self.transition.work == Some(Work::Move);
-        let has_new_unit =
-            |host: &&Stale| is_move || host.of(&[Program::ControllerManager]).into_iter().any(|one| !is_pod(one));
-        let reload = |host: &Stale| RunOps {
-            host: host.node.name.clone(),
-            title: Do::DaemonReload.summary(),
-            ops: vec![Do::DaemonReload.into()],
+        let able = cx.answering().filter(|master| !cx.observed.has_unusable_data(&master.name));
+        let restarts = Restarts {
+            hosts: &hosts,
+            is_outage: cx.observed.nodes.is_err(),
+            apis: able.map(|master| cx.api_at(master)).collect(),
+            admin: Some(cx.api_at(cx.source())),
         };
-        plan.in_parallel(hosts.iter().filter(has_new_unit).map(reload).collect());
-        plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for a few seconds").into());
-
-        let is_outage = cx.observed.nodes.is_err();
-        let (workers, masters): (Vec<_>, Vec<_>) = hosts.iter().partition(|host| host.node.role == Role::Worker);
-        restart_kubelets(cx, &masters, is_outage, plan);
-        restart_servers(cx, &hosts, plan).await;
-        // One of these can hold the address of the API.
-        for container in hosts.iter().flat_map(|host| &host.containers) {
-            plan.add(container.clone());
-        }
-        // Without Ready nodes, a controller-manager would evict pods.
-        restart_kubelets(cx, &workers, is_outage, plan);
-        restart_leaders(cx, &hosts, plan);
-        let proxies = hosts.iter().filter_map(|host| cx.daemon(&host.node, host.of(&[Program::Proxy]).first()?));
-        restart_in_turn(cx, proxies.collect(), plan);
+        restarts.plan(cx, plan).await;
         Ok(())
     }
 }

@@ -1,15 +1,18 @@
-//! Finds the kubeconfigs of a node that have another endpoint, and the components that still run with one.
+//! Plans the kubeconfigs of the nodes for another endpoint.
+
+use std::collections::BTreeMap;
+
+use futures::TryStreamExt as _;
 
 use crate::{
-    actions::restart::Daemon,
+    change::{Diff, FileChange, Order, Rollout},
     cluster::{ApiEndpoint, Role},
-    formats::kubeconfig::Kubeconfig,
-    inspect::{Component, Ready, read_running, transition::ProcessId},
-    remote::{Reader, SecretBytes, script::processes::Program},
+    formats::kubeconfig::{Kubeconfig, replace_url},
+    inspect::{Holds, Ready, read_running, side_by_side, transition::Document},
+    remote::{Program, SecretBytes, clean},
     steps::prelude::*,
 };
 
-/// Clients of the API, in the order of their restarts: kubelet restarts the others.
 const CLIENTS: [Program; 4] = [Program::Kubelet, Program::ControllerManager, Program::Scheduler, Program::Proxy];
 
 /// Maximum number of home directories that are searched on a host.
@@ -17,111 +20,110 @@ const HOMES: usize = 200;
 
 /// From which endpoints to which one.
 pub(super) struct Move<'a> {
-    pub step: &'a About,
     pub to: &'a ApiEndpoint,
     /// Those of the ConfigMaps.
     pub old: Vec<ApiEndpoint>,
 }
 
-/// A kubeconfig, and the URL in it that must go.
-pub(super) struct StaleFile {
-    pub path: PathBuf,
-    pub url: String,
-    pub content: SecretBytes,
-}
-
-pub(super) struct StaleProcess {
-    pub daemon: Daemon,
-    /// Process ID and start time.
-    pub id: (u32, u64),
-}
-
+/// The kubeconfigs of one node.
 pub(super) struct NodeFiles {
-    pub node: Node,
-    pub files: Vec<StaleFile>,
-    pub restarts: Vec<StaleProcess>,
-    /// The kubeconfigs of kubeadm and of the components, stale or not.
-    known: Vec<PathBuf>,
+    node: Node,
+    /// Those of kubeadm and of the components, including the ones that are right already.
+    files: Vec<FileChange>,
+    /// The endpoints that these have to lose.
+    replaced: Vec<ApiEndpoint>,
 }
 
-/// Other files with an old endpoint.
-#[derive(Default)]
-pub(super) struct Mentions {
-    pub copies: Vec<StaleFile>,
-    /// They are no kubeconfigs, or cannot be written safely.
-    pub left: Vec<PathBuf>,
-}
+impl Move<'_> {
+    pub async fn read(&self, cx: &Ctx, nodes: &[&Node]) -> Result<Vec<NodeFiles>> {
+        let reads: Vec<_> = nodes.iter().map(|node| self.read_node(cx, node)).collect();
+        side_by_side(reads).try_collect().await
+    }
 
-async fn find_stale(
-    remote: &Reader,
-    host: &HostName,
-    path: &Path,
-    must_go: impl Fn(&ApiEndpoint) -> bool,
-) -> Result<Option<StaleFile>> {
-    let Some(content) = remote.on(host).secret(path).await? else { return Ok(None) };
-    let config = Kubeconfig::parse(content.expose()).unwrap_or_default();
-    let url = config.servers().find(|url| ApiEndpoint::in_url(url).is_some_and(|used| must_go(&used)));
-    Ok(url.map(|url| StaleFile { path: path.to_owned(), url: url.to_owned(), content }))
-}
+    /// The change of one kubeconfig, with the endpoint that it loses. Only the line with the server is shown, because the
+    /// others have keys.
+    fn edit(
+        &self,
+        host: &HostName,
+        old: Document,
+        must_go: impl Fn(&ApiEndpoint) -> bool,
+    ) -> (FileChange, Option<ApiEndpoint>) {
+        let config = Kubeconfig::parse(old.text().as_bytes()).unwrap_or_default();
+        let url = config.servers().find(|url| ApiEndpoint::in_url(url).is_some_and(|used| must_go(&used)));
+        let new = self.to.url();
+        let content = url
+            .map_or_else(|| old.content().clone(), |url| SecretBytes::new(replace_url(old.text(), url, &new).into()));
+        let diff = Diff::Only([clean::line(url.unwrap_or_default()), new].map(|url| format!("server: {url}\n")));
+        let change = FileChange { diff, holds: Holds::Kubeconfig, ..FileChange::new(host, old, content) };
+        (change, url.and_then(ApiEndpoint::in_url))
+    }
 
-impl NodeFiles {
     /// A component keeps the apiserver or proxy on its own host. So does the administrator, unless that was the endpoint.
-    pub async fn read(cx: &Ctx, change: &Move<'_>, node: &Node) -> Result<Self> {
+    async fn read_node(&self, cx: &Ctx, node: &Node) -> Result<NodeFiles> {
         let remote = &cx.remote.cached();
         let host = &node.name;
         let kube = &cx.layout(node).kube;
         let running = read_running(remote, host).await?;
-        let clients = CLIENTS.into_iter().flat_map(|program| running.iter().filter(move |c| c.program == program));
-        let clients: Vec<_> =
-            clients.filter(|c| c.is_managed()).filter_map(|c| Some((c, c.file("kubeconfig")?))).collect();
         let of_admin = [kube.admin_conf.clone(), kube.dir.join("super-admin.conf")];
         let mut known = of_admin.to_vec();
         known.extend(["kubelet", "controller-manager", "scheduler"].map(|name| kube.dir.join(format!("{name}.conf"))));
-        known.extend(clients.iter().map(|(_, path)| path.clone()));
+        known.extend(
+            running.iter().filter(|one| CLIENTS.contains(&one.program)).filter_map(|one| one.file("kubeconfig")),
+        );
         known.sort();
         known.dedup();
         remote.on(host).prepare_secrets(known.clone()).await;
 
         let own = cx.observed.host(host).map(|seen| seen.facts.addresses.clone()).unwrap_or_default();
-        let mut files = Vec::new();
-        for path in &known {
-            let must_go = |used: &ApiEndpoint| {
-                let is_old = change.old.contains(used);
+        // Someone may have edited the file of a silent kubelet without restarting it.
+        let is_silent = node.role != Role::New
+            && !self.old.is_empty()
+            && cx.node_of(node).is_some_and(|own| matches!(own.ready, Ready::Unknown(_)));
+        let of_kubelet =
+            running.iter().find(|one| one.program == Program::Kubelet).and_then(|one| one.file("kubeconfig"));
+        let mut found = NodeFiles { node: node.clone(), files: Vec::new(), replaced: Vec::new() };
+        for state in remote.on(host).stat_any_mode(known).await? {
+            let Some(content) = remote.on(host).secret(&state.path).await? else { continue };
+            let is_of_admin = of_admin.contains(&state.path);
+            let may_be_unread = is_silent && of_kubelet.as_ref() == Some(&state.path);
+            let (change, replaced) = self.edit(host, Document::of_bytes(state, content), |used| {
+                let is_old = self.old.contains(used);
                 // An old endpoint at another address of this host is a virtual IP.
                 let is_local = used.is_local(node.address) || (!is_old && own.iter().any(|at| used.is_local(*at)));
-                used != change.to && (!is_local || (is_old && of_admin.contains(path)))
-            };
-            files.extend(find_stale(remote, host, path, must_go).await?);
+                used != self.to && (!is_local || (is_old && is_of_admin))
+            });
+            found.files.push(FileChange { may_be_unread, ..change });
+            found.replaced.extend(replaced);
         }
-        let mut restarts = Vec::new();
-        for (component, path) in clients {
-            if files.iter().any(|file| file.path == path) || has_missed(cx, change, node, component, &path).await? {
-                let restart = Daemon::of(host, component).zip(component.process.as_ref());
-                restarts.extend(restart.map(|(daemon, old)| StaleProcess { daemon, id: (old.pid, old.start) }));
-            }
+        Ok(found)
+    }
+
+    /// Adds the copies of kubeconfigs in the directories of Kubernetes and in `.kube` of all users. Returns a remark about each
+    /// other file with an old endpoint.
+    pub async fn add_copies(&self, cx: &Ctx, nodes: &mut [NodeFiles]) -> Result<Vec<String>> {
+        let searches: Vec<_> = nodes.iter().map(|one| self.search(cx, one)).collect();
+        let found: Vec<_> = side_by_side(searches).try_collect().await?;
+        let mut left: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (one, mentions) in nodes.iter_mut().zip(found) {
+            one.files.extend(mentions.copies);
+            mentions.left.into_iter().for_each(|path| left.entry(path).or_default().push(one.node.name.to_string()));
         }
-        Ok(Self { node: node.clone(), files, restarts, known })
+        let remark = |(path, hosts): (PathBuf, Vec<String>)| {
+            let path = clean::line(&path.to_string_lossy());
+            tr!("not changed: {path} on {hosts} refers to the old endpoint", path, hosts = some_of(&hosts))
+        };
+        Ok(left.into_iter().map(remark).collect())
     }
 
-    pub fn is_done(&self) -> bool {
-        self.files.is_empty() && self.restarts.is_empty()
-    }
-
-    pub fn restarts_kubelet(&self) -> bool {
-        self.restarts.iter().any(|stale| stale.daemon.program == Program::Kubelet)
-    }
-
-    /// Searches the directories of Kubernetes and of the network plugin, and `.kube` of all users.
-    pub async fn mentions(&self, cx: &Ctx, change: &Move<'_>) -> Result<Mentions> {
-        let mut old = change.old.clone();
-        old.extend(self.files.iter().filter_map(|file| ApiEndpoint::in_url(&file.url)));
-        old.retain(|one| one != change.to && !one.address().is_some_and(|address| address.is_loopback()));
+    async fn search(&self, cx: &Ctx, NodeFiles { node, files, replaced }: &NodeFiles) -> Result<Mentions> {
+        let mut old = [&self.old[..], replaced].concat();
+        old.retain(|one| one != self.to && !one.address().is_some_and(|address| address.is_loopback()));
         let mut mentions = Mentions::default();
         if old.is_empty() {
             return Ok(mentions);
         }
-        let host = cx.on(&self.node.name);
-        let kube = &cx.layout(&self.node).kube;
+        let host = cx.on(&node.name);
+        let kube = &cx.layout(node).kube;
         let mut words: Vec<_> = old.iter().map(|one| format!("//{one}").trim_end_matches(":443").to_owned()).collect();
         words.sort();
         words.dedup();
@@ -133,14 +135,17 @@ impl NodeFiles {
         let users = host.names(Path::new("/home")).await.unwrap_or_default();
         let configs = users.iter().take(HOMES).map(|user| Path::new("/home").join(user).join(".kube/config"));
         let mut states = host.stat_any_mode(configs.collect()).await.unwrap_or_default();
-        paths.retain(|path| !self.known.contains(path));
+        states.retain(|state| files.iter().all(|known| known.path() != state.path));
+        paths.retain(|path| files.iter().all(|known| known.path() != path));
         states.extend(host.stat_any_mode(paths.clone()).await?);
         for state in states.into_iter().filter(|state| state.kind == FileKind::File && !state.link) {
-            let stale = find_stale(&cx.remote, &self.node.name, &state.path, |used| old.contains(used)).await;
+            let content = host.secret(&state.path).await.ok().flatten();
+            let edited = content
+                .map(|one| self.edit(&node.name, Document::of_bytes(state.clone(), one), |used| old.contains(used)));
             // The network plugin writes its own files.
             let can_write = !state.is_open_to_all() && !state.path.starts_with("/etc/cni");
-            match stale.ok().flatten() {
-                Some(copy) if can_write => mentions.copies.push(copy),
+            match edited.filter(|(_, replaced)| replaced.is_some()) {
+                Some((copy, _)) if can_write => mentions.copies.push(FileChange { is_optional: true, ..copy }),
                 None if !paths.contains(&state.path) => {}
                 _ => mentions.left.push(state.path),
             }
@@ -149,18 +154,15 @@ impl NodeFiles {
     }
 }
 
-/// Whether an interrupted run has written a file, but not restarted its reader. The file alone does not tell, because kubelet
-/// writes its kubeconfig after its first start.
-async fn has_missed(cx: &Ctx, change: &Move<'_>, node: &Node, component: &Component, path: &Path) -> Result<bool> {
-    let Some(seen) = cx.observed.host(&node.name) else { return Ok(false) };
-    let states = cx.on(&node.name).stat_any_mode(vec![path.to_owned(), cx.backup_path(change.step.kind, path)]).await?;
-    let ran_before = seen.components.running().any(|old| ProcessId::of(old) == ProcessId::of(component));
-    let is_older = seen.modified_since_start(&states[0], component).needs_restart(ran_before);
-    let is_silent = || {
-        let is_kubelet = component.program == Program::Kubelet && node.role != Role::New;
-        is_kubelet
-            && !change.old.is_empty()
-            && cx.node_of(node).is_some_and(|own| matches!(own.ready, Ready::Unknown(_)))
-    };
-    Ok(is_older && (states[1].kind == FileKind::File || is_silent()))
+/// Other files with an old endpoint.
+#[derive(Default)]
+struct Mentions {
+    copies: Vec<FileChange>,
+    /// They are no kubeconfigs, or cannot be written safely.
+    left: Vec<PathBuf>,
+}
+
+pub(super) fn rollout(nodes: &[NodeFiles]) -> Rollout {
+    let files = nodes.iter().flat_map(|one| one.files.iter().cloned()).collect();
+    Rollout { files, order: Order::HostByHost, ..Rollout::default() }
 }

@@ -2,55 +2,42 @@
 //! apiserver instead.
 
 use super::{
-    files::{Move, NodeFiles},
-    nodes::{plan_nodes, read_nodes},
+    files::{Move, rollout},
     same_address::returning,
 };
-use crate::{cluster::ApiEndpoint, steps::prelude::*};
+use crate::{
+    change::Rollout,
+    cluster::ApiEndpoint,
+    steps::{
+        prelude::*,
+        rollout::{Apply, Planner},
+    },
+};
 
 pub const ABOUT: About = About::new("kubeadm.own-api", Risk::Reversible, EtcdNeed::CanLoseOne);
 
-pub struct OwnApi(ApiEndpoint);
+pub struct OwnApi(Node);
 
 impl OwnApi {
     /// `None` if the endpoint is right for this master.
-    pub fn of(cx: &Ctx, node: &Node) -> Option<Self> {
-        let is_needed = cx.has_unused_endpoint() && returning(cx).is_none();
-        is_needed.then(|| Self(ApiEndpoint::at(node.address, cx.cluster.api_port(node))))
-    }
-
-    fn change(&self) -> Move<'_> {
-        Move { step: &ABOUT, to: &self.0, old: Vec::new() }
+    pub fn of(cx: &Ctx, node: &Node) -> Option<Apply<Self>> {
+        (cx.has_unused_endpoint() && returning(cx).is_none()).then(|| Apply(Self(node.clone())))
     }
 }
 
-pub struct Kubeconfigs(Vec<NodeFiles>);
-
-impl StepOn<Node> for OwnApi {
+impl Planner for OwnApi {
     const ABOUT: &'static About = &ABOUT;
-    type State = Kubeconfigs;
+    const FOLLOWS: bool = true;
 
-    async fn read(&self, cx: &Ctx, node: &Node) -> Result<Kubeconfigs> {
-        read_nodes(cx, &self.change(), &[node]).await.map(Kubeconfigs)
+    async fn plan(&self, cx: &Ctx) -> Result<Rollout> {
+        let own = ApiEndpoint::at(self.0.address, cx.cluster.api_port(&self.0));
+        let change = Move { to: &own, old: Vec::new() };
+        let mut nodes = change.read(cx, &[&self.0]).await?;
+        change.add_copies(cx, &mut nodes).await?;
+        Ok(rollout(&nodes))
     }
 
-    /// It changes files that the master gets when it joins.
-    fn starts_question(&self, _: &Ctx) -> bool {
-        true
-    }
-
-    fn follows(&self, _: &Ctx, _: &Kubeconfigs) -> bool {
-        true
-    }
-
-    fn probe(&self, _: &Ctx, node: &Node, seen: &Kubeconfigs) -> Probe {
-        if seen.0.iter().all(NodeFiles::is_done) {
-            return Probe::Done(tr!("its kubeconfigs do not depend on another master"));
-        }
-        Probe::Todo(tr!("not using the endpoint {endpoint} yet: {stale}", endpoint = self.0, stale = node.name))
-    }
-
-    async fn preview(&self, cx: &Ctx, _: &Node, seen: Kubeconfigs, plan: &mut Plan) -> Result<()> {
-        plan_nodes(cx, &self.change(), &cx.kube().await?.0, &seen.0, cx.cluster.worker_batches(), plan).await
+    fn done(&self) -> String {
+        tr!("its kubeconfigs do not depend on another master")
     }
 }

@@ -2,19 +2,19 @@
 //! answer. But kubeadm connects to the server in cluster-info, so that names another master during the join.
 
 use super::{
-    files::{Move, NodeFiles},
+    files::{Move, rollout},
     maps::Maps,
-    nodes::{count_ready, leases, plan_nodes, read_nodes, ready, test_from},
+    nodes::{count_ready, test_from},
 };
 use crate::{
-    actions::conditions::SETTLES,
+    actions::conditions::{LeasesRenewed, NodesReady, SETTLES},
     cluster::{ApiEndpoint, url},
     inspect::{
         NodeSeen, api_in,
         endpoint::{ApiMap, MapSeen, SingleEndpoint},
     },
     remote::kube::KubeLook,
-    steps::{clients::kubeconfigs::with_server, prelude::*},
+    steps::{clients::kubeconfigs::with_server, prelude::*, rollout::Progress},
 };
 
 pub const BYPASS: About = About::new("kubeadm.bypass", Risk::Reversible, EtcdNeed::CanLoseOne);
@@ -89,7 +89,7 @@ pub struct Return(pub ApiEndpoint);
 pub struct Returned {
     /// cluster-info, if it must change.
     info: Option<MapSeen>,
-    new: Vec<NodeFiles>,
+    new: Progress,
     missing: Vec<String>,
     is_back: bool,
 }
@@ -100,10 +100,14 @@ fn cut_off(cx: &Ctx) -> Vec<&NodeSeen> {
     hosts.into_iter().filter_map(|host| cx.node_of(cx.cluster.node(host)?)).collect()
 }
 
+fn new_masters(cx: &Ctx) -> Vec<&Node> {
+    cx.cluster.masters.add.iter().collect()
+}
+
 impl Return {
     /// Without old endpoints: the address of the other master is right in all other files.
     fn change(&self) -> Move<'_> {
-        Move { step: &RETURN, to: &self.0, old: Vec::new() }
+        Move { to: &self.0, old: Vec::new() }
     }
 }
 
@@ -115,11 +119,13 @@ impl StepOn<Cluster> for Return {
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Returned> {
         let (at, api) = cx.kube().await?;
-        let new: Vec<_> = cx.cluster.masters.add.iter().collect();
+        let change = self.change();
+        let mut files = change.read(cx, &new_masters(cx)).await?;
+        change.add_copies(cx, &mut files).await?;
         Ok(Returned {
             info: ApiMap::INFO.read(&api).await?.filter(|info| !info.names(&self.0)),
-            new: read_nodes(cx, &self.change(), &new).await?,
-            missing: cx.missing(&ready(&at, &cut_off(cx))).await?,
+            new: Progress::read(cx, &RETURN, rollout(&files)).await?,
+            missing: cx.missing(&NodesReady::of(&at, &cut_off(cx))).await?,
             is_back: is_back(cx).await,
         })
     }
@@ -130,7 +136,7 @@ impl StepOn<Cluster> for Return {
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, seen: &Returned) -> Probe {
-        let nodes = seen.new.iter().filter(|node| !node.is_done()).map(|one| one.node.name.as_str());
+        let nodes = seen.new.hosts().map(HostName::as_str);
         let stale = join(seen.info.iter().map(|info| info.map.name).chain(nodes));
         if !seen.is_back {
             Probe::Todo(tr!("{endpoint} is not responding yet", endpoint = self.0))
@@ -145,20 +151,16 @@ impl StepOn<Cluster> for Return {
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Returned, plan: &mut Plan) -> Result<()> {
         let maps = Maps::open(cx, &RETURN).await?;
-        plan.add(test_from(cx, &self.0, &seen.new));
+        plan.add(test_from(cx, &self.0, &new_masters(cx)));
         if let Some(info) = &seen.info {
             plan.undo(maps.restore(info.map));
             maps.set(info, &self.0, plan).await?;
         }
-        plan_nodes(cx, &self.change(), &maps.at, &seen.new, cx.cluster.worker_batches(), plan).await?;
-        if !seen.new.iter().all(NodeFiles::is_done) {
-            plan.view.unavailable =
-                Some(trs!("`kubectl logs` and `exec` on the new masters, for a few seconds").into());
-        }
+        seen.new.plan(cx, &RETURN, cx.cluster.worker_batches(), plan).await?;
         let nodes = cut_off(cx);
         if !nodes.is_empty() {
-            plan.wait(leases(&maps.at, &nodes), SETTLES);
-            plan.wait(ready(&maps.at, &nodes), SETTLES);
+            plan.wait(LeasesRenewed::of_nodes(&maps.at, &nodes), SETTLES);
+            plan.wait(NodesReady::of(&maps.at, &nodes), SETTLES);
         }
         Ok(())
     }

@@ -3,17 +3,17 @@
 
 use super::{
     certificates::plan_certificates,
-    files::{Move, NodeFiles},
+    files::{Move, NodeFiles, rollout},
     leftovers::{advice_for, nodes_without_login, other_objects},
     maps::Maps,
-    nodes::{count_ready, plan_nodes, read_nodes, test_from},
+    nodes::{count_ready, test_from},
     same_address::returning,
 };
 use crate::{
     actions::kube::KubeUndo,
     cluster::ApiEndpoint,
     inspect::endpoint::{ApiMap, MapSeen, SingleEndpoint, reach_from},
-    steps::prelude::*,
+    steps::{prelude::*, rollout::Progress},
 };
 
 pub const ABOUT: About = About::new("kubeadm.endpoint", Risk::Disruptive, EtcdNeed::CanLoseOne);
@@ -27,6 +27,8 @@ pub struct Configured {
     /// The ConfigMaps with another endpoint. `None` if kubeadm's own is missing.
     maps: Option<Vec<MapSeen>>,
     nodes: Vec<NodeFiles>,
+    /// The hosts that have another endpoint, in a file or in a process.
+    unfinished: Vec<HostName>,
 }
 
 /// Whether the endpoint of the cluster file is not set yet.
@@ -43,7 +45,7 @@ fn hosts(cx: &Ctx) -> Vec<&Node> {
 
 impl SetEndpoint {
     fn change(&self, maps: &[MapSeen]) -> Move<'_> {
-        Move { step: &ABOUT, to: &self.0, old: maps.iter().filter_map(|seen| seen.endpoint.clone()).collect() }
+        Move { to: &self.0, old: maps.iter().filter_map(|seen| seen.endpoint.clone()).collect() }
     }
 
     async fn plan_clients(
@@ -51,7 +53,7 @@ impl SetEndpoint {
         cx: &Ctx,
         maps: &Maps<'_>,
         stale: &[MapSeen],
-        nodes: &[NodeFiles],
+        mut nodes: Vec<NodeFiles>,
         plan: &mut Plan,
     ) -> Result<()> {
         let endpoint = &self.0;
@@ -61,15 +63,17 @@ impl SetEndpoint {
         if ApiMap::PROXY.among(stale).is_some() && !is_outage {
             plan.undo(UndoAction::Kube(KubeUndo::RestartProxies { at: maps.at.clone() }));
         }
-        plan.add(test_from(cx, endpoint, nodes));
+        plan.add(test_from(cx, endpoint, &hosts(cx)));
         // When the first node is Ready again, Kubernetes begins to count the time until it evicts the pods of the others.
         let batches = if is_outage { cx.cluster.batches_in_outage() } else { cx.cluster.worker_batches() };
-        plan_nodes(cx, &change, &maps.at, nodes, batches, plan).await?;
+        let left = change.add_copies(cx, &mut nodes).await?;
+        Progress::read(cx, &ABOUT, rollout(&nodes)).await?.plan(cx, &ABOUT, batches, plan).await?;
+        plan.view.notes.extend(left);
         for seen in [ApiMap::INFO, ApiMap::PROXY].into_iter().filter_map(|map| map.among(stale)) {
             maps.set(seen, endpoint, plan).await?;
         }
-        if !is_outage && nodes.iter().any(NodeFiles::restarts_kubelet) {
-            plan.view.unavailable = Some(trs!("`kubectl logs` and `exec` on each node, for a few seconds").into());
+        if is_outage {
+            plan.view.unavailable = None;
         }
         plan.view.notes.extend(other_objects(&maps.api, &change.old, &CHANGED).await);
         plan.view.notes.extend(advice_for(&nodes_without_login(cx, &maps.api, endpoint).await?, endpoint));
@@ -85,16 +89,17 @@ impl StepOn<Cluster> for SetEndpoint {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Configured> {
         let mut maps = ApiMap::read_all(&cx.kube().await?.1).await?;
         if ApiMap::SETTINGS.among(&maps).is_none() {
-            return Ok(Configured { maps: None, nodes: Vec::new() });
+            return Ok(Configured { maps: None, nodes: Vec::new(), unfinished: Vec::new() });
         }
         maps.retain(|seen| !seen.names(&self.0) && !seen.is_local());
         if returning(cx).is_some() {
             // Until then, cluster-info and the new masters name another master on purpose.
             maps.retain(|seen| seen.map == ApiMap::SETTINGS);
-            return Ok(Configured { maps: Some(maps), nodes: Vec::new() });
+            return Ok(Configured { maps: Some(maps), nodes: Vec::new(), unfinished: Vec::new() });
         }
-        let nodes = read_nodes(cx, &self.change(&maps), &hosts(cx)).await?;
-        Ok(Configured { maps: Some(maps), nodes })
+        let nodes = self.change(&maps).read(cx, &hosts(cx)).await?;
+        let unfinished = Progress::read(cx, &ABOUT, rollout(&nodes)).await?.hosts().cloned().collect();
+        Ok(Configured { maps: Some(maps), nodes, unfinished })
     }
 
     async fn blockers_at_start(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
@@ -115,7 +120,7 @@ impl StepOn<Cluster> for SetEndpoint {
                 trs!("Remove `endpoint` from the cluster file."),
             )]);
         };
-        let nodes = seen.nodes.iter().filter(|node| !node.is_done()).map(|one| one.node.name.as_str());
+        let nodes = seen.unfinished.iter().map(HostName::as_str);
         let stale = join(maps.iter().map(|seen| seen.map.name).chain(nodes));
         if stale.is_empty() {
             return Probe::Done(format!("controlPlaneEndpoint: {}", self.0));
@@ -148,7 +153,7 @@ impl StepOn<Cluster> for SetEndpoint {
         }
         plan_certificates(cx, &ABOUT, &self.0, plan).await?;
         if returning(cx).is_none() {
-            self.plan_clients(cx, &maps, &stale, &seen.nodes, plan).await?;
+            self.plan_clients(cx, &maps, &stale, seen.nodes, plan).await?;
         }
         if let Some(settings) = ApiMap::SETTINGS.among(&stale) {
             maps.set(settings, &self.0, plan).await?;

@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 
-use super::faults;
 use crate::{
     actions::{
         conditions::{LeasesRenewed, SETTLES},
@@ -11,12 +10,12 @@ use crate::{
     cluster::OnHost,
     inspect::{leases::OF_NODES, nodes::Ready},
     remote::script::processes::Program,
-    steps::prelude::*,
+    steps::{certs::faults, prelude::*},
 };
 
 /// `add` plans one restart. The kubelets of a batch report to the API before the next batch begins; the step itself waits
 /// for the last ones.
-pub(in crate::steps) fn restart_in_batches<T>(
+pub fn restart_in_batches<T>(
     cx: &Ctx,
     all: impl IntoIterator<Item = T>,
     daemon: fn(&T) -> &Daemon,
