@@ -2826,11 +2826,11 @@ certs.verify:
 certs.restart:
   expected_seconds: 45
   en:
-    interrupts: one control plane process at a time
+    interrupts: the controllers and the scheduler
     title: Restart controllers, check ports
     what: >-
-      Restarts, one at a time, the controller-managers and schedulers that started before the renewal, and apiservers
-      that have run for 11 months. Then checks the certificate served on each etcd and API port, and reads a pod log
+      Restarts the apiservers that have run for 11 months one at a time, and then the controller-managers and schedulers
+      that started before the renewal. Then checks the certificate served on each etcd and API port, and reads a pod log
       from each node through each apiserver.
     why: >-
       These components read their certificates only at startup. The controller-managers come last, because they would
@@ -2844,10 +2844,10 @@ certs.restart:
       until: any time
       cost: nothing to undo
   zh:
-    interrupts: 每次一个控制平面进程
+    interrupts: 控制器和 scheduler
     title: 重启控制器并检查端口
     what: >-
-      逐个重启在证书续期前启动的 controller-manager 和 scheduler，以及已运行 11 个月的 apiserver。然后检查 etcd 和 API 的每个端口提供的证书，并通过每个 apiserver 读取各节点上一个 Pod 的日志。
+      逐个重启已运行 11 个月的 apiserver，再重启在证书续期前启动的 controller-manager 和 scheduler。然后检查 etcd 和 API 的每个端口提供的证书，并通过每个 apiserver 读取各节点上一个 Pod 的日志。
     why: >-
       这些组件只在启动时读取证书。controller-manager 放在最后，否则它会驱逐未 Ready 节点上的 Pod。
     runbook: >-

@@ -165,7 +165,7 @@ fn old_processes_restart_also_if_another_run_has_renewed_the_files() {
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         let restarts = |program| planned(&ran).lines().filter(|line| line.contains(program)).count();
         assert_eq!(
-            ["kube-scheduler on master01, master02 and master03", "kube-apiserver"].map(restarts),
+            ["scheduler on master01, master02 and master03", "restart apiserver"].map(restarts),
             [1, 0],
             "{}",
             planned(&ran)
@@ -183,7 +183,7 @@ fn an_apiserver_restarts_if_its_version_may_not_read_new_files() {
         let ran = desk.renew(Some(30)).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
         let planned = planned(&ran);
-        let restarts: Vec<_> = planned.lines().filter(|line| line.contains("kube-apiserver")).collect();
+        let restarts: Vec<_> = planned.lines().filter(|line| line.contains("restart apiserver")).collect();
         assert!(matches!(restarts[..], [only] if only.starts_with("master02")), "{planned}");
     });
 }

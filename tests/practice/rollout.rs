@@ -46,7 +46,7 @@ const RANGE: SetFlag = SetFlag { name: "service-cluster-ip-range", value: "10.96
 
 async fn apply(desk: &TestCluster, planner: SetFlag) -> Ran {
     let prepared = desk.prepare(Renew::default(), desk.look().await).await;
-    let step = PhasedStep { phase: Phase::START, step: on_cluster(&prepared.cx, Apply(planner)) };
+    let step = PhasedStep { phase: Phase::ETCD, step: on_cluster(&prepared.cx, Apply(planner)) };
     desk.run(&prepared, &[step], Choice::Stop).await
 }
 

@@ -354,4 +354,4 @@
 "Setting ip_nonlocal_bind weakens security: any process can bind to any address.": "启用 ip_nonlocal_bind 会降低安全性：任何进程都能绑定任意地址。"
 "redirect port {port} of {old} to {new}": "将 {old} 的 {port} 端口重定向到 {new}"
 "remove the redirect of {old}": "删除 {old} 的重定向"
-"write {n} files": "写入 {n} 个文件"
+"write {paths}": "写入 {paths}"

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::{Balancer, Content, Owner, SecretBytes, words::octal};
-use crate::remote::script::tree::staging;
+use crate::{lang::some_of, remote::script::tree::staging};
 
 /// One file of [`Put::WriteFiles`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,7 +75,12 @@ impl Put {
             Self::ReloadBalancer { balancer, path, .. } => {
                 tr!("write and test {path}, and reload {name}", path = path.display(), name = balancer.name())
             }
-            Self::WriteFiles { files } => tr!("write {n} file" | "write {n} files" % files.len()),
+            Self::WriteFiles { files } => {
+                tr!(
+                    "write {paths}",
+                    paths = some_of(&files.iter().map(|file| file.path.display().to_string()).collect::<Vec<_>>())
+                )
+            }
             Self::UnpackTree { path } => tr!("unpack into {root}", root = staging(path).display()),
             Self::TestNginx { container, file, .. } => {
                 tr!("nginx -t on the new {file}, in the image of {container}", file = file.display(), container)

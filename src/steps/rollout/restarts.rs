@@ -1,5 +1,5 @@
 //! The one order of restarts: the masters' kubelets, etcd and the apiservers, other static pods, the workers' kubelets, and then
-//! everything that needs the API.
+//! everything that needs the API. During an outage, all kubelets come first.
 
 use super::{
     readers::{LEADERS, SERVERS},
@@ -225,8 +225,9 @@ impl Restarts<'_> {
         };
         plan.in_parallel(self.hosts.iter().filter(|host| host.has_new_units).map(reload).collect());
         let due = self.hosts.iter().filter(|host| host.kubelet != Kubelet::Stays);
-        let (workers, masters): (Vec<_>, Vec<_>) = due.partition(|host| host.node.role == Role::Worker);
-        self.kubelets(cx, &masters, plan);
+        let (workers, first): (Vec<_>, Vec<_>) =
+            due.partition(|host| host.node.role == Role::Worker && !self.is_outage);
+        self.kubelets(cx, &first, plan);
         self.servers(cx, plan).await;
         // One of these can hold the address of the API.
         for (container, _) in self.hosts.iter().flat_map(|host| &host.containers) {
