@@ -17,7 +17,6 @@ pub mod engine;
 pub mod formats;
 pub mod guard;
 pub mod inspect;
-pub mod old_names;
 pub mod pki;
 pub mod practice;
 pub mod procedures;

@@ -23,6 +23,18 @@ use crate::{
 /// [`Record::ActionUndone`], version 4 [`Record::Cluster`], [`Record::Before`] and [`Record::After`].
 pub const VERSION: u32 = 4;
 
+/// The kinds of steps that have another name in the logs of release 0.0.1: the stored name, then the current one.
+pub const RENAMED_KINDS: [(&str, &str); 3] = [
+    ("etcd.rehearse", "etcd.test-tls"),
+    ("etcd.joiner-certs", "etcd.new-master-certs"),
+    ("proof.final", "verify.final"),
+];
+
+/// The current name of a kind of step that was read from a run log.
+pub fn current_kind(stored: &str) -> &str {
+    RENAMED_KINDS.iter().find(|(old, _)| *old == stored).map_or(stored, |(_, current)| current)
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
     pub v: u32,

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 use serde::{Deserialize, de::DeserializeOwned};
 
 use super::{balancers::VirtualIp, faults::Fault, roster::Group};
-use crate::{cluster::file::FileErrors, lang::Words, old_names, remote::op::Owner};
+use crate::{cluster::file::FileErrors, lang::Words, remote::op::Owner};
 
 /// Built-in scenarios by name. The first one is the default.
 const BUILT_IN: [(&str, &str); 19] = [
@@ -231,7 +231,7 @@ impl Scenario {
 
     /// `None` if no built-in scenario has this name.
     pub fn built_in(name: &str) -> Option<Result<Self, ScenarioError>> {
-        let (name, text) = BUILT_IN.iter().find(|(known, _)| *known == old_names::SCENARIOS.today(name))?;
+        let (name, text) = BUILT_IN.iter().find(|(known, _)| *known == name)?;
         Some(Self::parse(name, text))
     }
 
@@ -260,11 +260,7 @@ impl Scenario {
     }
 
     pub fn parse(name: &str, text: &str) -> Result<Self, ScenarioError> {
-        let mut scenario = Self { name: name.to_owned(), ..read_yaml(name, text)? };
-        // The old list of new masters also says that they are not part of the cluster yet.
-        let joining = scenario.cluster.get(old_names::JOIN.old).and_then(serde_yaml::Value::as_sequence);
-        scenario.new.extend(joining.into_iter().flatten().filter_map(|host| Some(host["name"].as_str()?.to_owned())));
-        Ok(scenario)
+        Ok(Self { name: name.to_owned(), ..read_yaml(name, text)? })
     }
 }
 

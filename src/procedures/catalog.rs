@@ -7,8 +7,7 @@ use super::{
     restore::{API, ETCD, MASTERS},
 };
 use crate::{
-    engine::{About, Phase},
-    old_names,
+    engine::{About, Phase, run_log::current_kind},
     steps::{
         addresses, backup, balancers, calico, certs, clients, control_plane, copy, defrag, etcd, host, kubeadm, node,
         rebuild, repair, restore, sans, transition, verify,
@@ -169,7 +168,7 @@ const KINDS: &[Kind] = &[
 
 /// `word` can come from a run log, so it can be an old name.
 fn find(word: &str) -> Option<&'static Kind> {
-    let name = old_names::STEP_KINDS.today(word);
+    let name = current_kind(word);
     KINDS.iter().find(|kind| kind.about.kind == name)
 }
 

@@ -1,5 +1,5 @@
-//! Snapshots of what scripts rely on. A new line is harmless. A command, flag, value or key that is gone breaks scripts:
-//! keep it in `src/old_names.rs`.
+//! Snapshots of what scripts rely on. A new line is harmless. A command, flag, value or key that is gone breaks scripts,
+//! so it needs an upgrade step in the changelog.
 
 use std::collections::BTreeSet;
 

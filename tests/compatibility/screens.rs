@@ -1,4 +1,4 @@
-//! Old flags, variables and stored files that need a terminal.
+//! Variables and stored files that need a terminal.
 
 use vt100::{Color, Screen};
 
@@ -9,7 +9,7 @@ use crate::support::terminal::{Terminal, banister};
 fn a_recording_plays_to_its_end() {
     for release in RELEASES {
         let recording = std::fs::read(fixture(release, "practice.cast")).unwrap();
-        let args = ["replay", "practice.cast", "--speed", "1000", "--idle-limit", "0.01"];
+        let args = ["replay", "practice.cast", "--speed", "1000", "--idle-time-limit", "0.01"];
         let mut terminal = Terminal::start_in(&banister(), &args, (80, 25), &[], |home| {
             write(&home.join("practice.cast"), &recording);
         });
@@ -42,11 +42,10 @@ fn has_colors(screen: &Screen) -> bool {
 }
 
 #[test]
-fn the_old_variable_sets_the_colors_unless_the_new_one_does() {
-    let old = ("BANISTER_COLOURS", "none");
-    for (variables, is_colored) in [(vec![old], false), (vec![old, ("BANISTER_COLOR", "16")], true)] {
-        let args = ["practice", "growth", "--fast", "--guided", "--two-key"];
-        let terminal = Terminal::start(&banister(), &args, (80, 24), &variables);
+fn the_variable_sets_the_colors() {
+    for (value, is_colored) in [("never", false), ("16", true)] {
+        let args = ["practice", "etcd-3.4", "--fast", "--quiz", "--two-person-approval"];
+        let terminal = Terminal::start(&banister(), &args, (80, 24), &[("BANISTER_COLOR", value)]);
         terminal.until("the colors", |screen| {
             screen.contents().contains("Two-person approval") && has_colors(screen) == is_colored
         });

@@ -1,6 +1,6 @@
 //! Scripts and cluster files that were written for released commits.
 //!
-//! To see that a script is valid for its commit, build that commit and give the program as `BANISTER_AT_COMMIT`, for example `BANISTER_AT_80fa4f5`.
+//! To see that a script is valid for its commit, build that commit and give the program as `BANISTER_AT_COMMIT`, for example `BANISTER_AT_5007e7a`.
 
 use std::{os::unix::fs::symlink, path::PathBuf};
 
@@ -54,7 +54,7 @@ async fn run_script(release: &str, known_hosts: &str) {
 }
 
 #[tokio::test]
-async fn a_script_for_80fa4f5_works() {
+async fn a_script_for_80fa4f5_works_after_the_upgrade_step() {
     run_script("80fa4f5", ".ssh/known_hosts").await;
 }
 
@@ -69,23 +69,25 @@ async fn a_script_for_36ba000f_works() {
 }
 
 #[test]
-fn one_line_on_standard_error_has_the_new_names() {
+fn the_names_of_the_first_release_are_bad_input() {
     let home = Home::new();
-    let list = |flags: &[&str]| home.command(&banister()).args(["practice", "--list"]).args(flags).output().unwrap();
-    let old = list(&["--headless", "--colours=none"]);
-    let today = list(&["--no-tui", "--color=never"]);
-    assert_eq!(old.stdout, today.stdout);
-    assert_eq!(today.stderr, b"");
-    insta::assert_snapshot!(String::from_utf8_lossy(&old.stderr), @"banister: these names have changed, but the old ones still work: --headless -> --no-tui, --colours -> --color, none -> never");
-}
-
-#[test]
-fn a_typo_is_not_corrected_to_an_old_name() {
-    for (args, old) in
-        [(["practice", "--headles"], "--headless"), (["surve", "f"], "survey"), (["practice", "growt"], "growth")]
-    {
-        let out = Home::new().command(&banister()).args(args).output().unwrap();
-        assert_eq!(out.status.code(), Some(2));
-        assert!(!String::from_utf8_lossy(&out.stderr).contains(old), "{out:?}");
+    for line in [
+        "run cluster.yaml",
+        "survey cluster.yaml",
+        "witness --name li",
+        "practice --list --headless",
+        "practice --list --no-tui --approve all",
+        "practice --list --through 1",
+        "practice --list --two-key",
+        "practice --list --guided",
+        "practice --list --colours never",
+        "practice --list --color none",
+        "practice growth --no-tui",
+        "undo practice:etcd-3.4 --no-tui --take-over",
+        "report practice:etcd-3.4 --json",
+    ] {
+        let out = home.command(&banister()).args(line.split(' ')).output().unwrap();
+        assert_eq!(out.status.code(), Some(2), "{line}: {out:?}");
+        assert!(out.stdout.is_empty() && !out.stderr.is_empty(), "{line}: {out:?}");
     }
 }

@@ -14,10 +14,13 @@ fn undo_of(report: &Value) -> Vec<String> {
 
 #[test]
 fn the_report_has_all_that_the_release_has_reported() {
-    for (release, command) in RELEASES.into_iter().zip(["report growth --json", "report etcd-3.4 -o json"]) {
+    for release in RELEASES {
         let home = Home::with_run_log(&fixture(release, "run.jsonl"));
-        let today: Value = home.output(&command.split(' ').collect::<Vec<_>>()).parse().unwrap();
-        let then: Value = std::fs::read_to_string(fixture(release, "report.json")).unwrap().parse().unwrap();
+        let today: Value = home.output(&["report", "etcd-3.4", "-o", "json"]).parse().unwrap();
+        let then = std::fs::read_to_string(fixture(release, "report.json")).unwrap();
+        // The report of 80fa4f5 had other names for two keys.
+        let then = then.replace("\"acts\":", "\"actions\":").replace("\"proofs\":", "\"results\":");
+        let then: Value = then.parse().unwrap();
         for key in ["version", "cluster", "stamp"] {
             assert_eq!(today[key], then[key], "{release}: {key}");
         }
@@ -32,7 +35,7 @@ fn the_report_has_all_that_the_release_has_reported() {
 #[test]
 fn a_run_log_of_format_1_has_a_report() {
     let home = Home::with_run_log(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/journal/v1.jsonl"));
-    let report: Value = home.output(&["report", "growth", "--json"]).parse().unwrap();
-    assert_eq!(report["runs"][0]["steps"][0]["proofs"][0], "healthy");
+    let report: Value = home.output(&["report", "etcd-3.4", "-o", "json"]).parse().unwrap();
+    assert_eq!(report["runs"][0]["steps"][0]["results"][0], "healthy");
     assert_eq!(undo_of(&report), ["\"etcd.join@master04\": 2"]);
 }

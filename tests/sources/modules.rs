@@ -8,7 +8,6 @@ use crate::sources::tree::{files_ending, root};
 
 const ORDER: &[&str] = &[
     "lang",
-    "old_names",
     "pki",
     "cluster",
     "formats",

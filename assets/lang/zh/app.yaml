@@ -96,7 +96,6 @@
 "blocked: rejoin {host} first": "受阻：先重新加入 {host}"
 "Rejoin {new}": "重新加入 {new}"
 "The cluster is down on Monday: renew certificates": "周一早上集群无响应：续期证书"
-"banister: these names have changed, but the old ones still work: {names}": "banister：以下名称已更改，旧名称仍然可用：{names}"
 "A master is dead": "一台 master 已失效"
 "All certificates have expired": "所有证书都已过期"
 "The master whose address all nodes use is dead": "所有节点都在使用其地址的 master 已失效"

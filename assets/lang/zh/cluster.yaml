@@ -137,7 +137,6 @@
 "the file": "文件"
 "{subject} must be a mapping, not {other}": "{subject} 必须是映射，当前为：{other}"
 "write `key: value` lines; valid keys: {known}": "按 `key: value` 逐行书写；有效的键：{known}"
-"{key} is an alias for {other}, which is set on line {line}": "{key} 是 {other} 的另一个名称，后者已在第 {line} 行设置"
 "{key} is already set on line {line}": "{key} 已在第 {line} 行设置"
 " in `{place}`": "（位于 `{place}`）"
 "unknown key": "未知的键"

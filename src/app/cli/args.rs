@@ -18,7 +18,6 @@ use crate::{
     engine::{Phase, Risk},
     inspect::Severity,
     lang::{self, Lang},
-    old_names,
     procedures::{Renew, Rollback, Task},
     ui::{
         Theme,
@@ -62,7 +61,7 @@ pub struct Looks {
 impl Looks {
     /// These flags count before the environment.
     pub fn theme(self) -> Theme {
-        let theme = Theme::detect(variable);
+        let theme = Theme::detect(|name| std::env::var(name).ok());
         // Chinese was asked for or is the locale's: the terminal shows more than ASCII, whatever else the locale says.
         let more = theme.signs == Signs::Ascii && lang::current() == Lang::Chinese;
         Theme {
@@ -71,16 +70,6 @@ impl Looks {
             signs: if more { Signs::All } else { theme.signs },
         }
     }
-}
-
-/// An environment variable. If it is not set, its old name counts.
-fn variable(name: &str) -> Option<String> {
-    let read = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
-    if name != old_names::COLOR_VARIABLE.today {
-        return read(name);
-    }
-    let value = read(name).or_else(|| read(old_names::COLOR_VARIABLE.old))?;
-    Some(old_names::COLORS.today(&value).into())
 }
 
 const EXIT_CODES: &str = "Exit codes: 0 done; 1 a step failed; 2 bad input or usage; 3 stopped early: you declined, or --auto-approve \
@@ -326,9 +315,6 @@ pub struct ReportArgs {
     /// Output format
     #[arg(long, short, default_value = "markdown")]
     pub output: Output,
-    /// Whether the JSON was asked for with [`old_names::REPORT_JSON`].
-    #[arg(skip)]
-    pub has_old_keys: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

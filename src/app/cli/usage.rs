@@ -5,8 +5,8 @@ use clap::{
     error::{ContextKind, ErrorKind},
 };
 
-use super::{Cli, Format, Line, old_arguments};
-use crate::{lang::closest, old_names};
+use super::{Cli, Format, Line};
+use crate::lang::closest;
 
 /// What other tools call each command.
 const COMMAND_HABITS: &[(&str, &[&str])] = &[
@@ -119,13 +119,12 @@ fn completed(line: Line) -> Option<Line> {
 }
 
 fn is_valid(line: &Line) -> bool {
-    let words = ["banister".into()].into_iter().chain(line.0.iter().map(Into::into));
-    let words = old_arguments::translate(words, Cli::command()).words;
+    let words = ["banister"].into_iter().chain(line.0.iter().map(String::as_str));
     Cli::command().try_get_matches_from(words).err().is_none_or(|error| !error.use_stderr())
 }
 
 fn is_command(word: &str) -> bool {
-    word == "help" || Cli::command().find_subcommand(old_names::COMMANDS.today(word)).is_some()
+    word == "help" || Cli::command().find_subcommand(word).is_some()
 }
 
 /// The first word that is neither a flag nor the value of one.
@@ -134,7 +133,7 @@ fn first_operand(line: &Line) -> Option<&str> {
     let mut words = line.0.iter();
     loop {
         let word = words.next()?;
-        let Some(flag) = old_names::FLAGS.today(word).strip_prefix("--") else { return Some(word) };
+        let Some(flag) = word.strip_prefix("--") else { return Some(word) };
         if program.get_arguments().any(|arg| arg.get_long() == Some(flag) && arg.get_action().takes_values()) {
             words.next();
         }

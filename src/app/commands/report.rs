@@ -13,7 +13,7 @@ use serde_json::json;
 
 use crate::{
     app::{
-        cli::{Output, ReportArgs, old_frame, old_run},
+        cli::{Output, ReportArgs},
         exit::Code,
         output::{Stream, print_error, print_lines, print_messages},
         paths,
@@ -49,7 +49,7 @@ pub fn print(home: &paths::Home, cluster: &Cluster, args: &ReportArgs) -> Code {
         return Err(Outcome::Failed.code());
     };
     let printed = match args.output {
-        Output::Json => print_json(&Json { report: &report, has_old_keys: args.has_old_keys }),
+        Output::Json => print_json(&Json(&report)),
         Output::Markdown => report.markdown(|part| {
             print_lines(part.lines());
             Ok(())
@@ -66,19 +66,15 @@ fn print_json(json: &Json<'_>) -> Result<(), String> {
 }
 
 /// The report as JSON, whose runs are read while it is being written.
-struct Json<'a> {
-    report: &'a FullReport<'a>,
-    has_old_keys: bool,
-}
+struct Json<'a>(&'a FullReport<'a>);
 
 impl Serialize for Json<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let frame = &self.report.frame;
-        let frame = cleaned(if self.has_old_keys { old_frame(frame) } else { json!(frame) });
+        let frame = cleaned(json!(self.0.frame));
         let mut map = serializer.serialize_map(None)?;
         for (key, value) in frame.as_object().into_iter().flatten() {
             if key == "runs" {
-                map.serialize_entry(key, &JsonRuns(self))?;
+                map.serialize_entry(key, &JsonRuns(self.0))?;
             } else {
                 map.serialize_entry(key, value)?;
             }
@@ -87,14 +83,14 @@ impl Serialize for Json<'_> {
     }
 }
 
-struct JsonRuns<'a>(&'a Json<'a>);
+struct JsonRuns<'a>(&'a FullReport<'a>);
 
 impl Serialize for JsonRuns<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(None)?;
         let mut written = Ok(());
-        let read = self.0.report.for_each_run(|run| {
-            written = list.serialize_element(&cleaned(if self.0.has_old_keys { old_run(run) } else { json!(run) }));
+        let read = self.0.for_each_run(|run| {
+            written = list.serialize_element(&cleaned(json!(run)));
             written.as_ref().copied().map_err(ToString::to_string)
         });
         written?;

@@ -33,7 +33,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         reader.report(host.line, what, trs!("move it into the `ssh` settings of that host"));
     }
     let ssh = hosts::ssh(ssh);
-    let masters = hosts::masters(&mut fields);
+    let masters = hosts::list(&mut fields, hosts::MASTERS, Role::Existing);
     let etcd_hosts = hosts::list(&mut fields, hosts::ETCD, Role::Etcd);
     let workers = hosts::list(&mut fields, "workers", Role::Worker);
 

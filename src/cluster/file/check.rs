@@ -13,7 +13,6 @@ use super::quoted;
 use crate::{
     cluster::{ApiEndpoint, FirewallChoice, HostName, PackageChoice},
     lang::Lang,
-    old_names::{self, Names},
 };
 
 pub(in crate::cluster) struct Wrong {
@@ -203,16 +202,15 @@ pub(super) fn boolean(text: &str) -> Checked<bool> {
 }
 
 /// One of several choices, in any case. YAML 1.1 tools read none of them as a boolean.
-fn choice<T: ValueEnum>(text: &str, old: Names, fix: &str) -> Checked<T> {
-    T::from_str(old.today(&text.to_ascii_lowercase()), false)
-        .or_else(|_| wrong(trs!("which is not a valid value"), fix))
+fn choice<T: ValueEnum>(text: &str, fix: &str) -> Checked<T> {
+    T::from_str(text, true).or_else(|_| wrong(trs!("which is not a valid value"), fix))
 }
 
 pub(super) fn firewall(text: &str) -> Checked<FirewallChoice> {
     let fix = trs!(
         "write `match` (as on the existing masters), `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)"
     );
-    choice(text, old_names::FIREWALL, fix)
+    choice(text, fix)
 }
 
 /// Source of docker, kubelet and kubectl.
@@ -220,7 +218,7 @@ pub(super) fn packages(text: &str) -> Checked<PackageChoice> {
     let fix = trs!(
         "write `auto`, `repository` (the package manager), `copy` (from an existing master) or `preinstalled` (installs nothing)"
     );
-    choice(text, old_names::PACKAGES, fix)
+    choice(text, fix)
 }
 
 pub(in crate::cluster) fn login(text: &str) -> Checked<String> {

@@ -5,10 +5,7 @@ use std::{cmp::Reverse, net::IpAddr, ops::Range};
 use saphyr_parser::{Event, Parser};
 
 use super::{check, typed};
-use crate::{
-    cluster::{ApiEndpoint, HostName},
-    old_names,
-};
+use crate::cluster::{ApiEndpoint, HostName};
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Edit {
@@ -69,8 +66,7 @@ impl Edit {
         let masters = list(text, "masters")?;
         let mut replacements = vec![self.append_to(&masters, text)?];
         for host in &self.remove {
-            let joining = list(text, old_names::JOIN.old).map(|list| list.entries).unwrap_or_default();
-            let named = masters.entries.iter().chain(&joining).filter(|entry| entry.has("name", host.plain()));
+            let named = masters.entries.iter().filter(|entry| entry.has("name", host.plain()));
             // An old master and the one that has replaced it can have the same name.
             let is_old = host.plain() != host.as_str();
             let entry = named.max_by_key(|entry| entry.has("remove", "true") == is_old)?;

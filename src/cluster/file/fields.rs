@@ -8,7 +8,7 @@ use super::{
     quoted,
     tree::{Entry, Kind, Value},
 };
-use crate::{lang::is_hidden, old_names};
+use crate::lang::is_hidden;
 
 /// Keys, and their names in other tools.
 const OTHER_TOOLS: [(&str, &[&str]); 6] = [
@@ -31,15 +31,12 @@ pub(super) struct Fields<'r> {
     /// Dotted path, such as `layout.etcd`; empty for the top level.
     place: String,
     pub(super) line: usize,
-    /// By today's name of the key.
     entries: BTreeMap<String, Spot<Value>>,
-    /// How the file spells each key; see [`old_names::KEYS`].
-    spellings: BTreeMap<String, String>,
 }
 
 impl<'r> Fields<'r> {
     fn empty(reader: &'r Reader<'r>, place: String, line: usize) -> Self {
-        Self { reader, place, line, entries: BTreeMap::new(), spellings: BTreeMap::new() }
+        Self { reader, place, line, entries: BTreeMap::new() }
     }
 
     /// Opens a mapping and reports unknown and duplicate keys. `None` if the value is not a mapping (reported). `known`
@@ -57,14 +54,7 @@ impl<'r> Fields<'r> {
             }
         };
         let mut fields = Self::empty(reader, place.into(), value.line);
-        let is_known = |entry: &Entry| {
-            let today = if entry.key == old_names::JOIN.old {
-                old_names::JOIN.today
-            } else {
-                old_names::KEYS.today(&entry.key)
-            };
-            known.split(", ").any(|key| key == today)
-        };
+        let is_known = |entry: &Entry| known.split(", ").any(|key| key == entry.key);
         let (right, unknown): (Vec<_>, Vec<_>) = entries.into_iter().partition(is_known);
         for entry in right {
             fields.put(entry);
@@ -84,21 +74,13 @@ impl<'r> Fields<'r> {
         fields.unwrap_or_else(|| Self::empty(self.reader, place, 0))
     }
 
-    fn put(&mut self, Entry { key: spelling, line, value }: Entry) {
-        let key = old_names::KEYS.today(&spelling).to_owned();
+    fn put(&mut self, Entry { key, line, value }: Entry) {
         if let Some(first) = self.entries.get(&key) {
-            let other = self.label(&key);
-            let label = format!("`{}`", self.path(&spelling));
-            let what = if label == other {
-                tr!("{key} is already set on line {line}", key = label, line = first.line)
-            } else {
-                tr!("{key} is an alias for {other}, which is set on line {line}", key = label, other, line = first.line)
-            };
+            let what = tr!("{key} is already set on line {line}", key = self.label(&key), line = first.line);
             self.reader.report(line, what, trs!("remove one of the two"));
             return;
         }
         self.reader.lines.borrow_mut().insert(self.path(&key), line);
-        self.spellings.insert(key.clone(), spelling);
         self.entries.insert(key, Spot { line, value });
     }
 
@@ -132,9 +114,9 @@ impl<'r> Fields<'r> {
         if self.place.is_empty() { key.to_owned() } else { format!("{}.{key}", self.place) }
     }
 
-    /// Name of a key in messages: its path in backticks, spelled as in the file.
+    /// Name of a key in messages: its path in backticks.
     pub(super) fn label(&self, key: &str) -> String {
-        format!("`{}`", self.path(self.spellings.get(key).map_or(key, String::as_str)))
+        format!("`{}`", self.path(key))
     }
 
     /// Line of a key. `None` if it is missing or already removed.

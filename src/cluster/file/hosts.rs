@@ -7,12 +7,9 @@ use super::{
     fields::{Fields, Spot, kind_word},
     tree::{Kind, Value},
 };
-use crate::{
-    cluster::{HostName, Node, Role, SshSettings},
-    old_names,
-};
+use crate::cluster::{HostName, Node, Role, SshSettings};
 
-const MASTERS: &str = "masters";
+pub(super) const MASTERS: &str = "masters";
 pub(super) const ETCD: &str = "etcd";
 pub(super) const HOST: &str = "name, address, comment, ssh";
 pub(super) const MASTER: &str = "name, address, comment, ssh, remove";
@@ -59,14 +56,7 @@ impl Host {
     }
 }
 
-/// Reads the masters, which are required. Those under the old key for new masters come last.
-pub(super) fn masters(root: &mut Fields<'_>) -> Vec<Host> {
-    let mut hosts = list(root, MASTERS, Role::Existing);
-    hosts.extend(list(root, old_names::JOIN.old, Role::Existing));
-    hosts
-}
-
-/// Reads a list of hosts. An empty list counts as missing.
+/// Reads a list of hosts. An empty list counts as missing, and only the masters are required.
 pub(super) fn list(root: &mut Fields<'_>, key: &'static str, role: Role) -> Vec<Host> {
     let reader = root.reader;
     let is_required = key == MASTERS;

@@ -5,10 +5,7 @@ use super::{
     fields::{Fields, Spot},
     tree::Kind,
 };
-use crate::{
-    cluster::{BinarySource, EtcdKeys, KubeKeys},
-    old_names,
-};
+use crate::cluster::{BinarySource, EtcdKeys, KubeKeys};
 
 pub(super) const ETCD: &str = "unit, unit_file, dir, config, pki, data, bin, user, client_port, peer_port";
 pub(super) const KUBERNETES: &str = "dir, manifests, pki, issue_dir, admin_conf, kubelet_unit_file, api_port, \
@@ -68,7 +65,7 @@ pub(super) fn binaries(root: &mut Fields<'_>) -> BinarySource {
             return fields.and_then(tarball).unwrap_or_default();
         }
         Kind::Reported => {}
-        Kind::Text(text) if old_names::ETCD_BINARIES.today(&text.to_ascii_lowercase()) == "copy" => {}
+        Kind::Text(text) if text.eq_ignore_ascii_case("copy") => {}
         _ => root.reader.report(
             line,
             trs!("`etcd_binaries` is neither `copy` nor a tarball"),

@@ -12,11 +12,10 @@ use crate::{
     cluster::{BackupName, Cluster},
     engine::{
         About, extend_ledger,
-        run_log::{Line, Record, VERSION},
+        run_log::{Line, Record, VERSION, current_kind},
         undo::{Begun, keep_etcd_data, undone},
     },
     guard::{Identity, Ledger},
-    old_names,
     procedures::RunLogs,
 };
 
@@ -174,7 +173,7 @@ impl Runs {
 
     fn reach(&mut self, step: &str) {
         if !step.contains('@') {
-            self.reached.insert(old_names::STEP_KINDS.today(step).to_owned());
+            self.reached.insert(current_kind(step).to_owned());
         }
     }
 }

@@ -5,8 +5,10 @@
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 use banister::{
-    engine::Risk,
-    old_names::STEP_KINDS,
+    engine::{
+        Risk,
+        run_log::{RENAMED_KINDS, current_kind},
+    },
     practice::{Options, Practice, Scenario, build},
     procedures::{Masters, Undo},
 };
@@ -35,7 +37,7 @@ fn records(text: &str) -> Vec<Value> {
 }
 
 fn kind_of(record: &Value) -> &str {
-    STEP_KINDS.today(record["step"].as_str().unwrap_or_default().split('@').next().unwrap())
+    current_kind(record["step"].as_str().unwrap_or_default().split('@').next().unwrap())
 }
 
 /// Replaces the only run log with that of a release, which ends before the step `stops_at`. It gets the times of the replaced
@@ -75,8 +77,8 @@ fn replace_run_log(jump_host: &JumpHost, practice: &Practice, release: &str, sto
             // That release made no mark, and its backups have the old names of the steps.
             let _ = host.files.remove(&mark);
             let replaced = dir(old_name).join("replaced");
-            for kind in STEP_KINDS.0 {
-                let _ = host.files.rename(&replaced.join(kind.today), &replaced.join(kind.old));
+            for (stored, current) in RENAMED_KINDS {
+                let _ = host.files.rename(&replaced.join(current), &replaced.join(stored));
             }
         }
     });

@@ -156,7 +156,7 @@ set_hostname: true
 #[test]
 fn syntax_errors_name_the_line_and_what_to_look_for() {
     insta::assert_snapshot!(errors("cluster: prod\nmasters:\n\t- { name: a }\n"), @"cluster.yaml:3: invalid YAML: tabs disallowed within this context (block indentation); indent with spaces, not tabs");
-    insta::assert_snapshot!(errors("cluster: prod\nmasters: [ { name: a, address: 10.0.0.1 }\njoin: []\n"), @"cluster.yaml:3: invalid YAML: invalid indentation in flow construct; check this line and the one above for a missing quote, bracket, or space after a colon");
+    insta::assert_snapshot!(errors("cluster: prod\nmasters: [ { name: a, address: 10.0.0.1 }\netcd: []\n"), @"cluster.yaml:3: invalid YAML: invalid indentation in flow construct; check this line and the one above for a missing quote, bracket, or space after a colon");
     insta::assert_snapshot!(errors("cluster: \"prod\nmasters: []\n"), @"cluster.yaml:1: invalid YAML: invalid indentation in quoted scalar; check this line and the one above for a missing quote, bracket, or space after a colon");
     insta::assert_snapshot!(errors("cluster: prod\n  domain: a.b\n"), @"cluster.yaml:2: invalid YAML: mapping values are not allowed in this context; check this line and the one above for a missing quote, bracket, or space after a colon");
 }
@@ -390,4 +390,16 @@ fn every_key_is_documented() {
     let keys = keys.filter(|key| !["certificates", "kubernetes.calico"].contains(&key.as_str()));
     let missing: Vec<_> = keys.filter(|key| !reference.contains(&format!("| `{key}` |"))).collect();
     assert_eq!(missing, [""; 0]);
+}
+
+/// Ignoring one of them would drop a master, a bastion or the second approval without a word.
+#[test]
+fn the_keys_and_values_of_the_first_release_are_refused() {
+    for more in ["join: []", "binaries: copy", "two_key: true", "ssh: { identity: /k }", "ssh: { jump: b }"] {
+        assert!(refusal(more).contains("unknown key"), "{more}");
+    }
+    for more in ["firewall: off", "firewall: false", "firewall: open", "packages: present"] {
+        assert!(refusal(more).contains("which is not a valid value"), "{more}");
+    }
+    assert!(refusal("etcd_binaries: original").contains("neither `copy` nor a tarball"));
 }

@@ -2,6 +2,5 @@
 
 mod hostile;
 mod keys;
-mod old_keys;
 mod samples;
 mod typed;
