@@ -46,14 +46,19 @@ pub(super) async fn check(
     options: &Options,
     turn: Turn,
 ) -> Result<Option<String>> {
-    let stamp = to.map_or(0, |_| cx.observed.transitions().pods.stamp);
+    let recorded = cx.observed.transitions().pods;
+    let stamp = to.map_or(0, |_| recorded.stamp);
     let mut pods = Pods { stamp, keys: new_keys(rotation), ..Pods::default() };
     choose_pods(cx, &rotation.purposes(), options.only_system, &mut pods);
     let clients = Clients::read(&cx.kube().await?.1, &pods, &options.restart).await?;
     let mut blockers = if turn.is_first { check_names(&clients, options) } else { Vec::new() };
     let round = to.unwrap_or(Round::Trust);
-    let (due, stuck): (Vec<_>, Vec<_>) =
-        endangered(&clients, rotation, round, options).into_iter().partition(|client| turn.is_first && client.is_due());
+    // Release 0.2.0 has not recorded which containers were running, so every container counts as old, even after a restart.
+    // Repeating its last round records them. Only then can the operator get past a blocker by restarting a workload.
+    let is_unmarked = to.is_some() && recorded.keys.is_none() && clients.new_marks.is_some();
+    let (due, stuck): (Vec<_>, Vec<_>) = endangered(&clients, rotation, round, options)
+        .into_iter()
+        .partition(|client| turn.is_first && (client.is_due() || is_unmarked));
     let mut later = endangered(&clients, rotation, Round::Drop, options);
     later.retain(|client| turn.is_first && turn.runs_all && !client.is_due() && client.restart != Restart::Begun);
     if !stuck.is_empty() {

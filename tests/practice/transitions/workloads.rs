@@ -2,7 +2,7 @@
 
 use banister::{
     engine::{Pace, event::Outcome, questions::Style},
-    inspect::{Code, Finding},
+    inspect::{Code, Finding, transition::Record},
     practice::kube::applications,
     procedures::{
         Extend, Rotate, RoundChoice, Task, WorkloadChoice,
@@ -13,6 +13,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 
 use super::{Outage, accepting, cluster, round};
+use crate::practice::{renew_limits::put, restore::outage::MASTERS};
 
 const WEB: &str = "/api/v1/namespaces/apps/pods/web-0";
 const TOKEN: &str = "/api/v1/namespaces/apps/secrets/ci";
@@ -171,6 +172,41 @@ async fn drop_waits_for_the_pods_that_a_stalled_or_reverted_rollout_has_left() {
     });
     outage.run_all(drop(&[], &accepted)).await.ends(Outcome::Done).says("you have accepted that these workloads");
     assert_eq!(outage.desk.practice.with(|world| applications::harm(world)), ["archive has lost its pod"]);
+}
+
+/// Leaves of a paused rotation what release 0.2.0 has stored: no list of containers, and a record with fewer keys.
+fn as_paused_by_0_2_0(outage: &Outage) {
+    outage.objects(|store| store.remove("/api/v1/namespaces/kube-system/configmaps/banister-restarts"));
+    for host in MASTERS {
+        let text = outage.desk.practice.read_text(&format!("{host}:{}", Record::PATH)).unwrap();
+        let mut record: Value = text.parse().unwrap();
+        let pods = record["pods"].as_object_mut().unwrap();
+        pods.retain(|key, _| ["stamp", "api_clients", "only_system", "using", "unready"].contains(&key.as_str()));
+        // That release marked its restarts with another annotation, so none of them may match the record.
+        pods["stamp"] = json!(pods["stamp"].as_i64().unwrap() - 1000);
+        put(&outage.desk, host, Record::PATH, &record.to_string());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "gate"]
+async fn a_rotation_that_0_2_0_has_paused_ends_after_the_restart_that_its_blocker_asks_for() {
+    for pause in [RoundChoice::Trust, RoundChoice::Switch] {
+        let mut outage = cluster("kubeadm");
+        let old = stored_token(&outage);
+        for choice in [RoundChoice::Trust, RoundChoice::Switch] {
+            outage.run_all(Rotate::one(choice)).await.ends(Outcome::Done);
+            if choice == pause {
+                as_paused_by_0_2_0(&outage);
+            }
+        }
+        let accepted = ["apps/archive", "apps/queue", "apps/monitor", "apps/import", "apps/canary", "apps/toolbox"];
+        let drop = || choosing(Some(RoundChoice::Drop), &[], &accepted);
+        outage.run_all(drop()).await.ends(Outcome::Refused).says("statefulset apps/database");
+        outage.objects(|store| store.objects.retain(|path, _| !path.contains("/pods/database-")));
+        outage.run_all(drop()).await.ends(Outcome::Done);
+        assert_eq!((accepting(&outage, &old), accepting(&outage, &stored_token(&outage))), (0, 3), "{pause:?}");
+    }
 }
 
 #[test]
