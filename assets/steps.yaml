@@ -5915,7 +5915,7 @@ change.files:
 change.restart:
   expected_seconds: 90
   en:
-    interrupts: one master at a time; with one or two, the API
+    interrupts: one master at a time
     title: Restart the affected components
     what: >-
       Restarts the components that still use the old files, and starts the affected ones that are down. etcd and the
@@ -5933,7 +5933,7 @@ change.restart:
       until: nothing to undo
       cost: none
   zh:
-    interrupts: 每次一台 master；不足三台时为整个 API
+    interrupts: 每次一台 master
     title: 重启受影响的组件
     what: >-
       重启仍在使用旧文件的组件，并启动受影响且已停止的组件。etcd 和 apiserver 逐台重启；etcd 没有 quorum（多数派）时则同时重启。随后是 worker 的 kubelet，再后是 controller-manager 和 scheduler。应用 Pod 继续运行。

@@ -63,4 +63,4 @@
 "report this as a bug": "这是程序缺陷，需要上报"
 "{thing} has changed since the plan was shown": "显示计划之后，{thing} 已被改动"
 "run again, and check the new plan": "重新运行，并检查新的计划"
-"add a master first: with one or two voters, etcd cannot tolerate a failure": "先添加 master：只有一个或两个 voter 时，etcd 无法容忍任何故障"
+"add a master first: with {n} voters, etcd cannot tolerate a failure": "先添加 master：只有 {n} 个 voter 时，etcd 无法容忍任何故障"

@@ -61,7 +61,8 @@ fn other_healthy_voters(seen: &Membership, member: &Member, removed: &[u64]) -> 
 fn fix_unhealthy(seen: &Membership) -> String {
     let down: Vec<_> = seen.members.iter().filter(|m| !m.learner && !m.in_quorum()).map(|m| m.name.as_str()).collect();
     if down.is_empty() {
-        return trs!("add a master first: with one or two voters, etcd cannot tolerate a failure").into();
+        return tr!("add a master first: with one voter, etcd cannot tolerate a failure"
+            | "add a master first: with {n} voters, etcd cannot tolerate a failure" % seen.voters().total);
     }
     tr!("fix {member} first (check its journal), then run again", member = down.join(", "))
 }

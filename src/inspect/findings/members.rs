@@ -278,7 +278,11 @@ fn check_new_master(view: &View<'_>, etcd: &Membership, node: &Node, member: &Me
             Code::EtcdLearner,
             trs!("is already a learner"),
             trs!("An earlier run added it. A learner does not count toward quorum."),
-            trs!("No action needed: banister starts it if necessary, waits until it has caught up, and promotes it."),
+            if member.status.is_ok() {
+                trs!("No action needed: banister waits until it has caught up, and promotes it.")
+            } else {
+                trs!("No action needed: banister starts it, waits until it has caught up, and promotes it.")
+            },
         );
     } else if !member.started() {
         view.on(node).add(

@@ -82,7 +82,8 @@ fn show_pause(cx: &Ctx, work: &Work, before: Voters, plan: &mut Plan) {
     plan.view.quorum = Some(QuorumChange { before, during, after: before });
     plan.view.unavailable = Some(if during.margin() < 0 {
         plan.warn(if work.absent.is_empty() {
-            tr!("the Kubernetes API pauses: with one or two voters, etcd needs each of them")
+            tr!("the Kubernetes API pauses, because etcd has only one voter"
+                | "the Kubernetes API pauses, because etcd needs each of its {n} voters" % before.total)
         } else {
             tr!(
                 "the Kubernetes API pauses: without {names}, etcd needs each of the other voters",

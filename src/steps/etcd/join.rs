@@ -207,6 +207,7 @@ impl StepOn<Node> for Join {
             plan.warn(trs!("etcd can lose quorum if another member fails before this one has started"));
         }
         add_undo(cx, node, &new, plan);
+        super::assume_earlier_changes(cx, &members, node, plan);
         Ok(())
     }
 

@@ -2,6 +2,7 @@
 
 pub mod certs;
 pub mod conf;
+mod forecast;
 pub mod install;
 pub mod join;
 pub mod kubelet;
@@ -14,3 +15,5 @@ pub mod promote;
 pub mod remove;
 pub mod share_certs;
 pub mod test_tls;
+
+pub(super) use forecast::assume_earlier_changes;

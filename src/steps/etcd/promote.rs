@@ -33,6 +33,11 @@ impl StepOn<Node> for Promote {
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Membership, plan: &mut Plan) -> Result<()> {
         // No undo here: a voter cannot become a learner again. The undo of the join step removes the member.
         plan.promote_member(&joining(cx, &seen, node));
+        if let Some(quorum) = &mut plan.view.quorum {
+            // In a forecast, the step before this one has not added the learner yet.
+            quorum.before.learners += usize::from(cx.member(&seen, node).is_none());
+        }
+        super::assume_earlier_changes(cx, &seen, node, plan);
         Ok(())
     }
 

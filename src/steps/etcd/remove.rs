@@ -244,6 +244,7 @@ impl StepOn<Node> for Remove {
 
     async fn preview(&self, cx: &Ctx, node: &Node, seen: Remains, plan: &mut Plan) -> Result<()> {
         seen.remove_member(cx, plan);
+        super::assume_earlier_changes(cx, &seen.members, node, plan);
         seen.delete_node(plan);
         if let Some(empty) = cx.cluster.rejoins(node) {
             plan.note(tr!("{host} has been wiped, and rejoins as a new member", host = empty.name));

@@ -106,6 +106,7 @@ impl StepOn<Node> for Retire {
             plan.call_etcd(&cx.etcdctl_on(node), MoveLeaderAway { host: host.clone() });
         }
         remains.remove_member(cx, plan);
+        crate::steps::etcd::assume_earlier_changes(cx, &remains.members, node, plan);
         if has_files && cx.cluster.is_etcd_host(node) {
             clean_etcd_host(cx, node, plan).await?;
         } else if has_files {

@@ -90,6 +90,7 @@ impl StepOn<Node> for JoinEtcd {
             }
         });
         plan.promote_member(&new);
+        crate::steps::etcd::assume_earlier_changes(cx, &seen, node, plan);
         plan.undo_member(&new);
         plan.undo_run(host, Do::RemoveFiles { paths: vec![etcd.config.clone()] });
         plan.undo_run(host, cx.move_etcd_data(node));
