@@ -18,8 +18,8 @@ use super::ActionError;
 use crate::{
     cluster::{HostName, quorum},
     remote::{
-        Do, Io, Op, RemoteError, SharedRemote, locked,
-        script::lock::{HELD, Holder, Lock, Over, parse},
+        Do, Io, Op, Reader, RemoteError, SharedRemote, locked,
+        script::lock::{HELD, Holder, Lock, Over, PATH, parse},
     },
 };
 
@@ -59,6 +59,15 @@ impl Claim {
             return Ok(Some(parse(&out.text())));
         }
         out.checked(&self.host, &op).map(|_| None)
+    }
+
+    /// The lock that the host has now.
+    async fn read(&self) -> Result<Option<Lock>, ActionError> {
+        let reader = Reader::new(self.remote.clone());
+        let Some(text) = reader.on(&self.host).text(Path::new(PATH)).await? else { return Ok(None) };
+        // The lease counts from the boot of the host.
+        let uptime = reader.on(&self.host).text(Path::new("/proc/uptime")).await?.unwrap_or_default();
+        Ok(Some(parse(&format!("{text}\nnow={}", uptime.split('.').next().unwrap_or_default()))))
     }
 
     async fn acquire(&self, over: Option<Over>) -> Result<Option<Lock>, RemoteError> {
@@ -186,20 +195,44 @@ impl Lease {
             }
         }
         let held = self.held.len();
-        let total = self.claims.len();
         match silent {
             Some(e) if !self.enough(held) => {
                 let _ = self.release().await;
-                Err(ActionError::Lock(tr!(
-                    "acquired the cluster lock on only {held} of {total} existing masters, but {needed} are needed: {e}",
-                    held,
-                    total,
-                    needed = quorum(total),
-                    e
-                )))
+                Err(self.too_few(held, &e))
             }
             _ => Ok(replaced),
         }
+    }
+
+    /// Fails as [`Self::take`] would, but only reads the locks. `takes_over` says whether an expired one may be replaced.
+    pub async fn check_available(&self, takes_over: bool) -> Result<(), ActionError> {
+        let locks = futures::future::join_all(self.claims.iter().map(Claim::read)).await;
+        let mut available = 0;
+        let mut silent = None;
+        for (claim, lock) in self.claims.iter().zip(locks) {
+            match lock {
+                Ok(Some(lock)) if !(is_dead(&lock.holder) || (takes_over && lock.stale())) => {
+                    return Err(refused(&claim.host, &lock));
+                }
+                Ok(_) => available += 1,
+                Err(e) => silent = silent.or(Some(e)),
+            }
+        }
+        match silent {
+            Some(e) if !self.enough(available) => Err(self.too_few(available, &e)),
+            _ => Ok(()),
+        }
+    }
+
+    fn too_few(&self, held: usize, e: &ActionError) -> ActionError {
+        let total = self.claims.len();
+        ActionError::Lock(tr!(
+            "acquired the cluster lock on only {held} of {total} existing masters, but {needed} are needed: {e}",
+            held,
+            total,
+            needed = quorum(total),
+            e
+        ))
     }
 
     /// Whether this number of masters is a majority.

@@ -31,6 +31,7 @@ pub(super) async fn check(command: &Command, hosts: &Hosts, console: &Console) -
         Command::Restore(args) => (&args.powered_off, args.snapshot.as_deref(), Some(args.task())),
         Command::Repair(args) => (&args.powered_off, args.snapshot.as_deref(), Some(args.task())),
         Command::Apply(args) => (&args.powered_off, None, None),
+        Command::Plan(args) => (&args.powered_off, None, None),
         _ => match command.change_args() {
             Some(args) => (&args.apply.powered_off, None, None),
             None => return Ok(()),

@@ -39,6 +39,6 @@ pub use phase::{Phase, PhasedStep};
 pub use plan::{Plan, PlanView};
 pub use reads::SharedReads;
 pub(crate) use reconfigure::Rollback;
-pub use run::{Advisor, CompleteAfter, Engine, Mark};
+pub use run::{Advisor, CompleteAfter, Engine, Mark, Prospect, Rehearsal, rehearse};
 pub use run_log::RunLog;
 pub use step::{About, EtcdNeed, Probe, Risk, SharedStep, Step, StepId};

@@ -14,6 +14,7 @@ use super::{
     step::{About, Probe, Risk, SharedStep, StepId},
     undo::{self, is_undo},
 };
+use crate::{actions::ActionError, inspect::Finding};
 
 /// Number of steps that are planned in parallel. As many commands can run on one connection.
 pub(super) const AT_ONCE: usize = 8;
@@ -44,6 +45,10 @@ pub enum Ahead {
     Planned(Arc<PlanView>),
     /// It needs the results of earlier steps.
     Unknown,
+    /// Its probe has blockers now. Earlier steps may remove them.
+    Blocked(Vec<Finding>),
+    /// What it reads does not exist yet, or does not respond. Holds the error.
+    Unreadable(String),
 }
 
 /// A step on the plan page.
@@ -125,12 +130,15 @@ impl Ahead {
     }
 }
 
-async fn patiently(ahead: impl Future<Output = Option<Ahead>>) -> Ahead {
-    timeout(PATIENCE, ahead).await.ok().flatten().unwrap_or(Ahead::Unknown)
+async fn patiently(ahead: impl Future<Output = Result<Ahead, ActionError>>) -> Ahead {
+    match timeout(PATIENCE, ahead).await {
+        Ok(ahead) => ahead.unwrap_or_else(|error| Ahead::Unreadable(error.to_string())),
+        Err(_) => Ahead::Unknown,
+    }
 }
 
-async fn preview(step: &SharedStep) -> Option<Ahead> {
-    Some(Ahead::Planned(Arc::new(step.forecast().await.ok()?.view)))
+async fn preview(step: &SharedStep) -> Result<Ahead, ActionError> {
+    Ok(Ahead::Planned(Arc::new(step.forecast().await?.view)))
 }
 
 async fn preview_ahead(step: &PhasedStep, reads: &SharedReads) -> Ahead {
@@ -140,10 +148,10 @@ async fn preview_ahead(step: &PhasedStep, reads: &SharedReads) -> Ahead {
     }
     let step = &reads.attach(step);
     let ahead = async {
-        match step.probe().await.ok()? {
-            Probe::Done(seen) if !step.is_left_to_operator() => Some(Ahead::Done(seen)),
+        match step.probe().await? {
+            Probe::Done(seen) if !step.is_left_to_operator() => Ok(Ahead::Done(seen)),
             Probe::Done(_) | Probe::Todo(_) => preview(step).await,
-            Probe::Blocked(_) => None,
+            Probe::Blocked(findings) => Ok(Ahead::Blocked(findings)),
         }
     };
     patiently(ahead).await
@@ -224,7 +232,7 @@ pub(super) async fn covered(
     let parts: Vec<_> = later[..count].split_inclusive(|next| next.ends_question()).collect();
     for part in parts {
         for (next, now) in part.iter().zip(preview_all(part, &|_| ()).await) {
-            let cannot_be_shown = now == Ahead::Unknown && now.asks(next);
+            let cannot_be_shown = !matches!(now, Ahead::Planned(_)) && now.asks(next);
             let ahead = now.after_changes(next).await;
             if cannot_be_shown || !question.takes(next, &ahead) {
                 return with;

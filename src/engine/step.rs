@@ -184,6 +184,12 @@ pub trait Step: Send + Sync {
         Ok(Vec::new())
     }
 
+    /// What it will name as unsolved after the steps before it have done their work. This does not keep the run from
+    /// starting, but a dry run announces it.
+    async fn blockers_at_end(&self) -> Result<Vec<Finding>, ActionError> {
+        Ok(Vec::new())
+    }
+
     /// Checks the live cluster, not the run log.
     async fn probe(&self) -> Result<Probe, ActionError>;
 

@@ -6,6 +6,7 @@ use super::{Goal, Steps};
 use crate::{
     cluster::{BackupName, HostName},
     guard::Mandate,
+    inspect::Finding,
     steps::Ctx,
 };
 
@@ -17,6 +18,8 @@ pub struct Examination {
     pub(super) decision: Option<Arc<dyn Decision>>,
     /// The name of the backup directory, if the hosts determine it.
     pub(super) backup_name: Option<BackupName>,
+    /// The problems that no stage solves, and that the command will end with.
+    pub(super) unsolved: Vec<Finding>,
     /// The unreachable hosts that the operator must have powered off.
     pub must_be_off: Vec<HostName>,
     /// The procedure that follows a successful run, after a new preflight check.

@@ -254,6 +254,7 @@ impl Repair {
                 finding.fix = if finding.severity == Severity::Block { by_hand.clone() } else { String::new() };
             }
         }
+        examination.unsolved = agenda.unsolved(&checked.observed, &left);
         next.pending = examination.then.take().map(Box::new);
         Examination { then: Some(next.into()), ..examination }
     }

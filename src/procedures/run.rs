@@ -15,7 +15,10 @@ use super::{
 use crate::{
     actions::{Lease, lock::Claim},
     cluster::HostName,
-    engine::{Advisor, Engine, Event, Operator, Phase, PhasedStep, RunLog, phase::up_to, run_log::Record, undo::Begun},
+    engine::{
+        Advisor, Engine, Event, Operator, Phase, PhasedStep, Prospect, Rehearsal, RunLog, phase::up_to, rehearse,
+        run_log::Record, undo::Begun,
+    },
     guard::{Guard, Identity, Ledger, Mandate},
     inspect::{Checked, Finding, Observed, Severity},
     remote::{Reader, SharedRemote, clean, etcd::EtcdApi},
@@ -77,6 +80,8 @@ pub struct Prepared {
     ledger: Ledger,
     earlier: Vec<Begun>,
     objection: Option<Finding>,
+    /// See [`Examination::unsolved`].
+    unsolved: Vec<Finding>,
     advisor: Option<Arc<dyn Advisor>>,
     has_all_phases: bool,
     /// Whether it is the undo of a change whose rollback copies are pruned.
@@ -148,6 +153,7 @@ pub async fn prepare(
         ledger,
         earlier,
         objection,
+        unsolved: examination.unsolved.clone(),
         advisor,
         has_all_phases: task.stop_after.is_none(),
         lacks_copies,
@@ -213,6 +219,26 @@ impl Prepared {
         blockers
     }
 
+    /// How a non-interactive run would end if [`Self::blockers`] finds nothing. Changes nothing.
+    pub async fn rehearse(&self, takes_over_lock: bool) -> Rehearsal {
+        let (guard, lock) = (self.guard(), self.lease(""));
+        let mut rehearsal = Box::pin(rehearse(&self.steps, &self.cx.cluster, &guard, &lock, takes_over_lock)).await;
+        if rehearsal.prospect == Prospect::Completes && !self.unsolved.is_empty() {
+            rehearsal.prospect = Prospect::Incomplete(self.unsolved.clone());
+        }
+        rehearsal
+    }
+
+    fn guard(&self) -> Guard {
+        Guard::new(self.cx.site(self.identity.clone(), self.mandate.clone()), self.ledger.clone())
+    }
+
+    /// The cluster lock of the run with this unique name, before it is acquired.
+    fn lease(&self, run: &str) -> Lease {
+        let claim = |host| Claim::new(self.workplace.remote.clone(), host, &operator_name(), run);
+        Lease::of(self.lock_hosts.iter().cloned().map(claim))
+    }
+
     /// Starts the run log, and creates the engine for [`Self::steps`].
     pub fn engine(
         &self,
@@ -223,9 +249,7 @@ impl Prepared {
         let cx = &self.cx;
         let remote = &self.workplace.remote;
         let name = format!("{}-{}.jsonl", self.workplace.now().strftime("%Y%m%dT%H%M%S%.3fZ"), std::process::id());
-        let run = format!("{} {name}", cx.cluster.name);
-        let claim = |host| Claim::new(remote.clone(), host, &operator_name(), &run);
-        let guard = Guard::new(cx.site(self.identity.clone(), self.mandate.clone()), self.ledger.clone());
+        let guard = self.guard();
         if self.goal.is_routine() {
             guard.skip_ending_check();
         }
@@ -238,7 +262,7 @@ impl Prepared {
             operator,
             events,
             run_log: self.start_run_log(&name)?,
-            lock: Lease::of(self.lock_hosts.iter().cloned().map(claim)),
+            lock: self.lease(&format!("{} {name}", cx.cluster.name)),
             stop,
             earlier: self.earlier.clone(),
             mark: self.goal.mark(cx, &self.earlier),

@@ -71,6 +71,11 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
         async { Ok(Vec::new()) }
     }
 
+    /// See [`Step::blockers_at_end`].
+    fn blockers_at_end(&self, _: &Ctx, _: &T) -> impl Answer<Vec<Finding>> {
+        async { Ok(Vec::new()) }
+    }
+
     /// The blockers of its probe.
     fn blockers_now(&self, cx: &Ctx, target: &T) -> impl Answer<Vec<Finding>> {
         async {
@@ -252,6 +257,10 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
 
     async fn blockers_at_start(&self) -> Result<Vec<Finding>> {
         self.step.blockers_at_start(&self.cx, &self.target).await
+    }
+
+    async fn blockers_at_end(&self) -> Result<Vec<Finding>> {
+        self.step.blockers_at_end(&self.cx, &self.target).await
     }
 
     async fn probe(&self) -> Result<Probe> {

@@ -10,7 +10,7 @@ use crate::{
     engine::{
         Phase, PromptNumber, Risk,
         event::{StepInfo, StepState},
-        plan::{FileDiff, PlanView},
+        plan::{FileDiff, PlanView, QuorumChange},
         questions::{Ahead, Foreseen},
         texts,
     },
@@ -69,7 +69,7 @@ impl StepRow {
         let (state, plan) = match ahead {
             Ahead::Done(seen) => (StepState::AlreadyDone(seen), None),
             Ahead::Planned(plan) => (StepState::Waiting, Some(Arc::new(Prepared::new(&plan)))),
-            Ahead::Unknown => (StepState::Waiting, None),
+            Ahead::Unknown | Ahead::Blocked(_) | Ahead::Unreadable(_) => (StepState::Waiting, None),
         };
         Self { info, state, question, since: Duration::ZERO, plan, doing: None, approved: None, results: Vec::new() }
     }
@@ -125,8 +125,16 @@ impl StepRow {
 
     /// What its plan makes unavailable, in a few words, and for about how long.
     pub fn interrupts(&self) -> Option<String> {
-        let exact = self.view()?.unavailable.as_deref()?;
-        let what = texts::text(self.info.id.kind).interrupts.as_deref().unwrap_or(exact);
+        let plan = self.view()?;
+        let exact = plan.unavailable.as_deref()?;
+        // The text of a kind of step assumes that etcd can spare a voter.
+        let pauses =
+            |etcd: QuorumChange| etcd.before == etcd.after && etcd.before.margin() >= 0 && etcd.during.margin() < 0;
+        let what = if plan.quorum.is_some_and(pauses) {
+            trs!("etcd and the whole API")
+        } else {
+            texts::text(self.info.id.kind).interrupts.as_deref().unwrap_or(exact)
+        };
         Some(tr!("{what}, {time}", what, time = text::age(self.usual().as_secs())))
     }
 

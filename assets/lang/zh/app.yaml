@@ -175,6 +175,7 @@
 "[check] {n} notes are hidden; -v prints them": "[check] 已隐藏 {n} 条提示，可用 -v 显示"
 "`banister repair` is blocked: {what}. {fix}": "`banister repair` 被阻断：{what}。{fix}"
 "Find the cause of an outage, and fix it step by step": "查找故障原因并逐步修复"
+"the run would do this work and then exit with code 4, because this remains: {what}": "该任务会完成上述工作，然后以退出码 4 结束，因为仍有以下问题：{what}"
 "[plan] the run would be blocked: {blocker}": "[plan] 该任务会被阻断：{blocker}"
 "Make the API reachable under a new name": "让 API 可通过新名称访问"
 "Make the CAs last ten more years": "将 CA 延期到十年后"

@@ -170,7 +170,10 @@ pub struct PlanArgs {
     /// Output format
     #[arg(long, short, default_value = "text")]
     pub output: Format,
-    /// Also print progress for each login, host and etcd member
+    /// Plan as if this master, which is being removed, were confirmed to be powered off
+    #[arg(long, value_name = "HOST", value_delimiter = ',')]
+    pub powered_off: Vec<String>,
+    /// Also print the scripts, the whole diffs, and progress for each login, host and etcd member
     #[arg(long, short)]
     pub verbose: bool,
 }

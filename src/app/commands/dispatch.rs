@@ -5,7 +5,8 @@ use std::{path::Path, sync::Arc};
 use super::{
     approve, backup, check, masters,
     no_tui::{self, Console},
-    plan, practice, replay, report,
+    plan::{self, DryRun},
+    practice, replay, report,
 };
 use crate::{
     app::{
@@ -189,7 +190,8 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
         Command::Report(args) => report::print(&hosts.home(), hosts.cluster(), &args),
         Command::Plan(args) => {
             let task = Task { goal: Masters.into(), stop_after: args.stop_after };
-            Ok(console.end(plan::plan(hosts, &task, console).await))
+            let run = DryRun { hosts, flags: Flags::default(), powered_off: &args.powered_off };
+            Ok(console.end(plan::plan(run, &task, console).await))
         }
         Command::Backup(args) => backup::run(hosts, &args, theme, console).await,
         Command::Check(args) => check::run(hosts, &args, console).await,
@@ -215,7 +217,10 @@ pub fn load(path: &Path, has_lang: bool) -> Result<Arc<Cluster>, file::FileError
 /// Runs the steps: with plain output if there are flags, otherwise on the screens.
 pub async fn run_steps(hosts: &Hosts, task: Task, flags: Option<Flags>, extras: Extras, console: &Console) -> Code {
     match flags {
-        Some(flags) if flags.is_dry_run => Ok(console.end(plan::plan(hosts, &task, console).await)),
+        Some(flags) if flags.is_dry_run => {
+            let run = DryRun { hosts, flags, powered_off: &extras.powered_off };
+            Ok(console.end(plan::plan(run, &task, console).await))
+        }
         Some(flags) => Ok(console.end(no_tui::run(hosts, &task, flags, &extras.powered_off, console).await)),
         None => tui::show(Visit::of(hosts.clone(), Some(task)), extras).await,
     }

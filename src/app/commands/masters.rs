@@ -54,7 +54,8 @@ pub async fn run(found: &Hosts, change: &NamedChange, args: &ChangeArgs, theme: 
     let start = Box::pin(no_tui::start_from(&session, &task, checked, console)).await;
     if flags.is_dry_run {
         console.say(file.iter().flat_map(plain::file_diff));
-        return Ok(console.end(Box::pin(plan::print(&session, &task, start, console)).await));
+        let run = plan::DryRun { hosts: &edited, flags, powered_off: &args.apply.powered_off };
+        return Ok(console.end(Box::pin(plan::print(run, &session, &task, start, console)).await));
     }
     match no_tui::admit(&edited, start, no_tui::Position::First, &args.apply.powered_off, console) {
         Ok(prepared) => Box::pin(save_and_run(&edited, &task, &prepared, file, flags, console)).await,

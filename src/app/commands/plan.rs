@@ -1,17 +1,19 @@
 //! `banister plan` and `--dry-run`. They change nothing.
 
-use super::no_tui::{Console, check, start_from};
+use super::no_tui::{Console, Position, admit, check, start_from};
 use crate::{
-    actions::ActionError,
     app::{
         cli::Format,
-        options::Stdout,
+        options::{Flags, Printing, Stdout},
         output::print_lines,
         session::{Hosts, Session, Start},
     },
-    engine::{Ending, Outcome, PhasedStep, Probe, event::StepInfo, questions::foresee},
-    inspect::{Checked, json::FindingJson},
-    procedures::{Masters, Prepared, Task},
+    engine::{
+        Ending, Outcome, PhasedStep, Prospect, Rehearsal,
+        questions::{Ahead, Foreseen, foresee},
+    },
+    inspect::{Checked, Finding, json::FindingJson},
+    procedures::{Prepared, Task},
     ui::{
         plain::{
             self,
@@ -21,43 +23,97 @@ use crate::{
     },
 };
 
-pub async fn plan(hosts: &Hosts, task: &Task, console: &Console) -> Ending {
-    let (session, checked) = check(hosts, console).await;
-    let task = session.instead(&task.goal, &checked).map_or_else(|| task.clone(), |goal| Task { goal, ..*task });
-    let start = start_from(&session, &task, checked, console).await;
-    print(&session, &task, start, console).await
+/// The run that a plan stands for.
+#[derive(Clone, Copy)]
+pub struct DryRun<'a> {
+    pub hosts: &'a Hosts,
+    pub flags: Flags,
+    pub powered_off: &'a [String],
 }
 
-/// Prints each step with its current operations, diffs and undo.
-pub async fn print(session: &Session, task: &Task, start: Start, console: &Console) -> Ending {
-    let Start { checked, examination, prepared } = start;
-    if checked.etcd.is_none() {
-        print_runbook(task, &checked, &[], console).await;
-        return Outcome::Refused.because(trs!("etcd does not respond"));
+impl DryRun<'_> {
+    /// The ending of a run that is not even admitted.
+    fn refusal(self, start: &Start) -> Option<Ending> {
+        let start = Start {
+            checked: start.checked.clone(),
+            examination: start.examination.clone(),
+            prepared: start.prepared.clone(),
+        };
+        // This console is never finished, so the lines of the real run are not printed.
+        let silent = Console::new(Printing { is_quiet: true, ..Printing::default() });
+        admit(self.hosts, start, Position::First, self.powered_off, &silent).err()
     }
+}
+
+pub async fn plan(run: DryRun<'_>, task: &Task, console: &Console) -> Ending {
+    let (session, checked) = check(run.hosts, console).await;
+    let task = session.instead(&task.goal, &checked).map_or_else(|| task.clone(), |goal| Task { goal, ..*task });
+    let start = start_from(&session, &task, checked, console).await;
+    Box::pin(print(run, &session, &task, start, console)).await
+}
+
+/// Prints the steps, and how the run would end. The outcome is that of the run.
+pub async fn print(run: DryRun<'_>, session: &Session, task: &Task, start: Start, console: &Console) -> Ending {
+    let refusal = run.refusal(&start);
+    let Start { mut checked, examination, prepared } = start;
+    let blocker = checked.observed.blocking().first().map(Finding::headline);
     // The steps of a blocked task still show what it would do.
     let prepared = match prepared {
-        Some(prepared) => prepared,
-        None => session.prepare_examined(task, &checked, &examination).await,
+        Some(prepared) => prepared.ok(),
+        None => Box::pin(session.prepare_examined(task, &checked, &examination)).await.ok(),
     };
-    let prepared = match prepared {
-        Ok(prepared) => prepared,
-        Err(e) => {
-            console.mention(tr!("[plan] failed: {e}", e));
-            return Outcome::Failed.because(e);
-        }
+    let rehearsal = match (&prepared, &refusal) {
+        (Some(prepared), None) => Some(prepared.rehearse(run.flags.take_over).await),
+        _ => None,
     };
-    let is_outage = checked.observed.nodes.is_err() && task.goal != Masters.into();
-    let ending = probe_all(&prepared.steps, is_outage, console).await;
+    let prospect = match refusal {
+        Some(ending) => Prospect::EndsAtStart(ending, Vec::new()),
+        None => rehearsal.as_ref().map_or(Prospect::Completes, |rehearsal| rehearsal.prospect.clone()),
+    };
+    let Some(prepared) = prepared else {
+        print_runbook(task, &checked, &[], console).await;
+        return announce(prospect, blocker, String::new(), console);
+    };
+    let summary =
+        if is_markdown(console) { None } else { Some(print_steps(&prepared, rehearsal.as_ref(), console).await) };
+    if let Prospect::EndsAtStart(_, blockers) = &prospect {
+        checked.block(blockers.clone());
+    }
     let checked = Checked { cluster: prepared.cx.cluster.clone(), ..checked };
     print_runbook(task, &checked, &prepared.steps, console).await;
     print_notes(&prepared, console);
-    console.say([format!("[plan] {}", ending.why)]);
-    let Some(blocker) = checked.observed.blocking().first().map(crate::inspect::Finding::headline) else {
-        return ending;
+    console.say(summary.iter().map(|summary| format!("[plan] {summary}")));
+    announce(prospect, blocker, summary.unwrap_or_default(), console)
+}
+
+/// Says how the run would end, unless it would succeed. `blocker` is the first one of the preflight check.
+fn announce(prospect: Prospect, blocker: Option<String>, summary: String, console: &Console) -> Ending {
+    let show = |findings: &[Finding]| {
+        if !findings.is_empty() {
+            let lines = findings.iter().flat_map(|finding| plain::finding("[finding]", finding));
+            console.tell(&Record::Blocked { step: None, findings: FindingJson::all(findings) }, lines);
+        }
     };
-    console.say([tr!("[plan] the run would be blocked: {blocker}", blocker)]);
-    Outcome::Refused.because(blocker)
+    match prospect {
+        Prospect::Completes => Outcome::Done.because(summary),
+        Prospect::EndsAtStart(ending, _) if ending.outcome == Outcome::Failed => {
+            console.mention(tr!("[plan] failed: {e}", e = ending.why));
+            ending
+        }
+        Prospect::EndsAtStart(ending, blockers) => {
+            show(&blockers);
+            let blocker = blocker.unwrap_or(ending.why);
+            console.say([tr!("[plan] the run would be blocked: {blocker}", blocker)]);
+            ending.outcome.because(blocker)
+        }
+        Prospect::Incomplete(remaining) => {
+            show(&remaining);
+            let what = remaining.iter().map(Finding::headline).collect::<Vec<_>>().join(trs!("; "));
+            let why = tr!("the run would do this work and then exit with code 4, because this remains: {what}", what);
+            console.say([format!("[plan] {why}")]);
+            Outcome::Refused.because(why)
+        }
+    }
 }
 
 fn is_markdown(console: &Console) -> bool {
@@ -89,61 +145,31 @@ fn print_notes(prepared: &Prepared, console: &Console) {
     }
 }
 
-/// Finds out which steps would run, and prints them as text or JSON.
-async fn probe_all(steps: &[PhasedStep], is_outage: bool, console: &Console) -> Ending {
-    console.record(&Record::steps(&steps.iter().map(StepInfo::of).collect::<Vec<_>>()));
-    let mut todo = 0;
-    let mut outcome = Outcome::Done;
-    for step in steps {
-        match step.probe().await {
-            Ok(probe) => {
-                todo += usize::from(matches!(probe, Probe::Todo(_)) || step.is_left_to_operator());
-                if !is_markdown(console) {
-                    print_step(step, &probe, todo > 0, console).await;
-                }
-            }
-            Err(e) => {
-                // During an outage, a step can depend on a service that an earlier one brings back.
-                if todo == 0 || !is_outage {
-                    outcome = Outcome::Failed;
-                }
-                print_not_planned(step, &e, console);
-            }
-        }
+/// Prints the steps as text or JSON, and returns their summary.
+async fn print_steps(prepared: &Prepared, rehearsal: Option<&Rehearsal>, console: &Console) -> String {
+    let mut steps = foresee(&prepared.steps, &|_| ()).await;
+    if let Some(rehearsal) = rehearsal {
+        rehearsal.complete(&mut steps);
     }
-    outcome.because(tr!(
-        "{todo} of {steps} steps to run; banister plans each one again just before it runs",
-        todo,
-        steps = steps.len()
-    ))
+    if console.has_records() {
+        console.record(&Record::steps(&steps.iter().map(|step| step.info.clone()).collect::<Vec<_>>()));
+        for step in &steps {
+            console.record(&record_of(step));
+        }
+    } else {
+        console.say(plain::steps(&steps, console.printing.detail));
+    }
+    let todo = steps.iter().filter(|step| !matches!(step.ahead, Ahead::Done(_))).count();
+    tr!("{todo} of {steps} steps to run; banister plans each one again just before it runs", todo, steps = steps.len())
 }
 
-async fn print_step(step: &PhasedStep, probe: &Probe, is_after_changes: bool, console: &Console) {
-    let id = &step.id();
-    match probe {
-        Probe::Done(seen) if !step.is_left_to_operator() => {
-            let line = if is_after_changes && step.follows() {
-                tr!("[plan] {id}: depends on what the earlier steps change", id)
-            } else {
-                tr!("[plan] {id}: nothing to do: {seen}", id, seen)
-            };
-            console.tell(&Record::Step { step: id, state: State::AlreadyDone { seen } }, [line]);
-        }
-        Probe::Blocked(findings) => {
-            let prefix = tr!("{id} blocked:", id);
-            let lines = findings.iter().flat_map(|finding| plain::finding(&prefix, finding));
-            console.tell(&Record::Blocked { step: Some(id), findings: FindingJson::all(findings) }, lines);
-        }
-        Probe::Done(_) | Probe::Todo(_) => match step.preview().await {
-            Ok(plan) => console.tell(&Record::plan(id, &plan.view), plain::plan(id, &step.title(), &plan.view)),
-            // Not an error: the step may need a file that an earlier step creates.
-            Err(e) => print_not_planned(step, &e, console),
-        },
+fn record_of(Foreseen { info, ahead, .. }: &Foreseen) -> Record<'_> {
+    let step = &info.id;
+    match ahead {
+        Ahead::Done(seen) => Record::Step { step, state: State::AlreadyDone { seen } },
+        Ahead::Planned(plan) => Record::plan(step, plan),
+        Ahead::Blocked(findings) => Record::Blocked { step: Some(step), findings: FindingJson::all(findings) },
+        Ahead::Unreadable(why) => Record::NotPlanned { step, why },
+        Ahead::Unknown => Record::NotPlanned { step, why: trs!("depends on what the earlier steps change") },
     }
-}
-
-fn print_not_planned(step: &PhasedStep, error: &ActionError, console: &Console) {
-    let id = &step.id();
-    let why = &error.to_string();
-    console.tell(&Record::NotPlanned { step: id, why }, plain::not_planned(id, &step.title(), why));
 }

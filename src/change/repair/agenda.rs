@@ -10,7 +10,7 @@ use super::{Kick, Replacement, Service, files, library::Library, manifests, memb
 use crate::{
     cluster::{HostName, Node},
     inspect::{
-        Checked, Code, Finding, Remedy, Severity, Subject,
+        Checked, Code, Finding, Observed, Remedy, Severity, Subject,
         history::BackupSearch,
         may_pass,
         needs::{Fault, find_faults},
@@ -157,6 +157,18 @@ impl Agenda {
     /// All stages in one sentence.
     pub fn outline(&self) -> String {
         self.0.iter().map(Stage::title).collect::<Vec<_>>().join(trs!("; then "))
+    }
+
+    /// The problems that certainly remain after all stages: those of unreachable hosts, unless a stage gives these up or
+    /// finds them again. Other problems can be effects of what a stage repairs.
+    pub fn unsolved(&self, observed: &Observed, problems: &[Finding]) -> Vec<Finding> {
+        if self.0.iter().any(|stage| matches!(stage, Stage::Restore | Stage::FollowAddresses | Stage::Reinstall)) {
+            return Vec::new();
+        }
+        let is_out_of_reach =
+            |problem: &&Finding| problem.host.as_ref().is_some_and(|host| observed.host(host).is_none());
+        let is_left = |problem: &&Finding| !self.0.iter().any(|stage| stage.handles(problem));
+        problems.iter().filter(is_out_of_reach).filter(is_left).cloned().collect()
     }
 
     /// Makes `banister repair` the fix of each finding that it has a stage for.

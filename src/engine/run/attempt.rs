@@ -22,7 +22,7 @@ use crate::{
         undo,
     },
     guard::Reviewed,
-    inspect::Severity,
+    inspect::{Finding, Severity},
 };
 
 /// Pauses before a failed verification is repeated. A restarted kubelet can report that its node is not Ready, and correct
@@ -254,14 +254,20 @@ impl Engine {
     }
 
     async fn judge_safety(&self, step: &SharedStep) -> Result<(), ActionError> {
-        let mut findings = step.safety_check().await?;
-        findings.retain(|f| f.severity == Severity::Block);
+        let findings = safety_blockers(step).await?;
         if findings.is_empty() {
             return Ok(());
         }
         self.send(Event::Refused(findings.clone()));
         Err(ActionError::Blocked(findings))
     }
+}
+
+/// The findings of a step's safety check that stop it.
+pub(super) async fn safety_blockers(step: &SharedStep) -> Result<Vec<Finding>, ActionError> {
+    let mut findings = step.safety_check().await?;
+    findings.retain(|finding| finding.severity == Severity::Block);
+    Ok(findings)
 }
 
 fn before(doing: &str, error: ActionError) -> StepError {

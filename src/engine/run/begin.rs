@@ -3,10 +3,15 @@
 use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
 use crate::{
-    actions::{ActionProgress, wait::wait_until_idle},
+    actions::{ActionError, ActionProgress, wait::wait_until_idle},
     cluster::HostName,
     engine::{Ending, Engine, Event, Outcome, PhasedStep, run_log::Record},
 };
+
+/// The ending of a run that cannot acquire the cluster lock.
+pub(super) fn without_lock(e: &ActionError) -> Ending {
+    Outcome::Refused.because(tr!("{e}; nothing was changed", e))
+}
 
 impl Engine {
     pub(super) async fn begin(&mut self, steps: &[PhasedStep], with_lock: bool) -> Result<(), Ending> {
@@ -25,7 +30,7 @@ impl Engine {
             async move { operator.take_over(lock).await }
         };
         let replaced = self.lock.take(may).await;
-        let replaced = replaced.map_err(|e| Outcome::Refused.because(tr!("{e}; nothing was changed", e)))?;
+        let replaced = replaced.map_err(|e| without_lock(&e))?;
         let Some((lock, how)) = replaced else { return Ok(()) };
         let who = lock.holder.who;
         let since = lock.since;

@@ -60,6 +60,17 @@ pub struct Engine {
     pub advisor: Option<Arc<dyn super::Advisor>>,
 }
 
+/// The outcome of a run that this error ends.
+pub(super) fn outcome_of(error: &ActionError) -> Outcome {
+    if matches!(error, ActionError::Blocked(_)) { Outcome::Refused } else { Outcome::Failed }
+}
+
+/// The ending of a run whose step is blocked or has failed. `begun` is true if actions of that step have run.
+pub(super) fn ending_at(id: &StepId, error: &ActionError, begun: bool) -> Ending {
+    let how = if begun { trs!("stopped halfway") } else { trs!("changed nothing") };
+    outcome_of(error).because(tr!("{id} {how}: {error}; fix this, then run again", id, how, error))
+}
+
 impl Engine {
     /// Runs the steps in order.
     pub async fn run(&mut self, steps: &[PhasedStep]) -> Ending {
@@ -184,13 +195,7 @@ impl Engine {
                     self.send(Event::Note(tr!("{id} was skipped; run again to do it later", id)));
                     return Ok(self.skip(&id));
                 }
-                Choice::Undo | Choice::Skip | Choice::Stop => {
-                    let refused = matches!(error, ActionError::Blocked(_));
-                    let outcome = if refused { Outcome::Refused } else { Outcome::Failed };
-                    let how = if begun { trs!("stopped halfway") } else { trs!("changed nothing") };
-                    let why = tr!("{id} {how}: {error}; fix this, then run again", id, how, error);
-                    return Err(outcome.because(why));
-                }
+                Choice::Undo | Choice::Skip | Choice::Stop => return Err(ending_at(&id, &error, begun)),
             }
             attempt = Attempt::new(undo);
         }

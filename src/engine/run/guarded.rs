@@ -8,13 +8,13 @@ use std::{
 
 use crate::{
     actions::{Action as _, ActionError, ActionProgress, UndoAction},
-    cluster::HostName,
+    cluster::{Cluster, HostName},
     engine::{
         Ending, Engine, Event, Outcome, PhasedStep, Plan, plan::FileDiff, questions::Style, step::SharedStep,
         undo::is_undo,
     },
     formats::secrets::Masking,
-    guard::{Doubt, Impact, Proposal, Purpose, Reviewed, Thing},
+    guard::{Doubt, Guard, Impact, Proposal, Purpose, Reviewed, Thing},
     inspect::Finding,
     remote::{locked, op::Effect},
 };
@@ -62,32 +62,54 @@ fn show(doubt: &Doubt, plan: &mut Plan) {
     }
 }
 
+/// Reviews the plan of a step, and adds to it what the operator must decide. `asks` is false if no question follows.
+pub(super) async fn review(
+    guard: &Guard,
+    step: &SharedStep,
+    plan: &mut Plan,
+    asks: bool,
+) -> Result<Reviewed, ActionError> {
+    let purpose = if is_undo(step) { Purpose::Undo { asks } } else { Purpose::Change };
+    let reviewed = Box::pin(guard.review(proposal(purpose, plan))).await?;
+    for doubt in &reviewed.doubts {
+        show(doubt, plan);
+    }
+    Ok(reviewed)
+}
+
+/// Reviews all steps of an undo as one plan: half an undo can be worse than none.
+pub(super) async fn review_undo(
+    guard: &Guard,
+    cluster: &Cluster,
+    steps: &[PhasedStep],
+    asks: bool,
+) -> Result<(), ActionError> {
+    let Some(first) = steps.first().filter(|first| is_undo(first)) else { return Ok(()) };
+    let mut whole = first.preview().await?;
+    for step in &steps[1..] {
+        let plan = step.preview().await?;
+        whole.actions.extend(plan.actions);
+        whole.restarts_members(plan.stops_etcd, cluster.members().count());
+    }
+    review(guard, first, &mut whole, asks).await.map(drop)
+}
+
+/// The reason why a run ends if [`review_undo`] fails.
+pub(super) fn not_rolled_back(error: &ActionError) -> String {
+    tr!("nothing was rolled back: {why}", why = summary(error))
+}
+
 impl Engine {
-    /// Reviews the plan of a step, and adds to it what the operator must decide. `asks` is false if no question follows.
+    /// Like [`review`], for the operator of this run.
     pub(super) async fn review(&self, step: &SharedStep, plan: &mut Plan, asks: bool) -> Result<Reviewed, ActionError> {
-        let asks = asks && self.operator.style() != Style::Flags;
-        let purpose = if is_undo(step) { Purpose::Undo { asks } } else { Purpose::Change };
-        let reviewed = Box::pin(self.guard.review(proposal(purpose, plan))).await?;
-        for doubt in &reviewed.doubts {
-            show(doubt, plan);
-        }
-        Ok(reviewed)
+        review(&self.guard, step, plan, asks && self.operator.style() != Style::Flags).await
     }
 
-    /// Reviews all steps of an undo as one plan: half an undo can be worse than none.
+    /// Like [`review_undo`], for the operator of this run.
     pub(super) async fn review_undo(&self, steps: &[PhasedStep]) -> Result<(), Ending> {
-        let Some(first) = steps.first().filter(|first| is_undo(first)) else { return Ok(()) };
-        let review = async {
-            let mut whole = first.preview().await?;
-            for step in &steps[1..] {
-                let plan = step.preview().await?;
-                whole.actions.extend(plan.actions);
-                whole.restarts_members(plan.stops_etcd, self.cluster.members().count());
-            }
-            self.review(first, &mut whole, true).await
-        };
-        let Err(error) = review.await else { return Ok(()) };
-        Err(self.report_refusal(&error).because(tr!("nothing was rolled back: {why}", why = summary(&error))))
+        let asks = self.operator.style() != Style::Flags;
+        let reviewed = review_undo(&self.guard, &self.cluster, steps, asks).await;
+        reviewed.map_err(|error| self.report_refusal(&error).because(not_rolled_back(&error)))
     }
 
     /// Fails if anything stays worse than before the run.

@@ -10,7 +10,9 @@ mod engine;
 mod failed;
 mod guarded;
 mod mark;
+mod rehearsal;
 
 pub use advise::Advisor;
 pub use engine::Engine;
 pub use mark::{CompleteAfter, Mark};
+pub use rehearsal::{Prospect, Rehearsal, rehearse};

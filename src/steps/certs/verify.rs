@@ -87,19 +87,39 @@ pub struct Verdict {
     remarks: Vec<String>,
 }
 
+impl Verify {
+    /// What a renewal leaves out, as far as that is known without the API.
+    async fn blockers_on_hosts(&self, cx: &Ctx) -> Result<Vec<Finding>> {
+        let remote = &cx.remote.cached();
+        let hosts = read_hosts(cx, remote).await?;
+        let mut blockers = faults::remaining(cx);
+        blockers.extend(sort_out(cx, remote, &hosts, self.due).await?.left);
+        blockers.extend(silent_hosts(cx).into_iter().chain(self.foreign.finding()));
+        Ok(blockers)
+    }
+}
+
 impl StepOn<Cluster> for Verify {
     const ABOUT: &'static About = &ABOUT;
     type State = Verdict;
 
+    /// During an outage, the API responds only after the renewal.
+    async fn blockers_at_end(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        if cx.observed.nodes.is_ok()
+            && let Ok(verdict) = Box::pin(self.read(cx, cluster)).await
+        {
+            return Ok(verdict.blockers);
+        }
+        self.blockers_on_hosts(cx).await
+    }
+
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
+        if faults::admin_apis(cx).is_empty() {
+            return Ok(Verdict { blockers: self.blockers_on_hosts(cx).await?, remarks: Vec::new() });
+        }
         let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
         let mut blockers = faults::remaining(cx);
-        if faults::admin_apis(cx).is_empty() {
-            blockers.extend(sort_out(cx, remote, &hosts, self.due).await?.left);
-            blockers.extend(silent_hosts(cx).into_iter().chain(self.foreign.finding()));
-            return Ok(Verdict { blockers, remarks: Vec::new() });
-        }
         let (certs, services, SecretState { found: secret, .. }) =
             tokio::try_join!(sort_out(cx, remote, &hosts, self.due), unavailable_services(cx), async {
                 UpdateSecret::ForRenewal(self.due).read(cx, &cx.cluster).await

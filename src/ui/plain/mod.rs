@@ -15,7 +15,7 @@ mod plan;
 mod run;
 
 pub use check::{finding, preflight};
-pub use plan::{file_diff, not_planned, plan};
+pub use plan::{file_diff, plan, steps};
 pub use run::Plain;
 
 pub use super::text::rate;
