@@ -20,6 +20,20 @@ fn a_dry_run_prints_the_plan_and_writes_nothing_even_if_all_is_approved() {
 }
 
 #[test]
+#[ignore = "gate"]
+fn a_dry_run_exits_with_the_code_of_the_run_and_shows_scripts_only_on_request() {
+    let home = Home::new();
+    for scenario in ["full-etcd", "dead-master", "lost-quorum"] {
+        let plan = exits(&home, &format!("renew practice:{scenario} --all --dry-run"), 4).out;
+        assert_has(&plan, &["[plan] the run would"]);
+    }
+    exits(&home, "plan practice:kubeasz", 0);
+    let line = "replace practice:etcd-3.4 master03 master04=10.10.33.40 --dry-run";
+    let [brief, full] = ["", " -v"].map(|flag| exits(&home, &format!("{line}{flag}"), 0).out);
+    assert!(!brief.contains("--- undo") && full.contains("--- undo") && !brief.contains("two voters"), "{brief}");
+}
+
+#[test]
 fn an_undo_has_a_dry_run() {
     let plan = exits(&Home::new(), "undo practice:kubeadm --dry-run", 0).out;
     assert!(plan.contains("Undo: Join master04 to etcd") && !plan.contains("[run]"), "{plan}");

@@ -153,7 +153,7 @@ fn kubeasz_gets_the_name_of_its_registry_and_lists_kernel_settings() {
     lab.on(FIRST, "echo 'net.core.somaxconn = 32768' >/etc/sysctl.d/95-k8s.conf; sysctl -p /etc/sysctl.d/95-k8s.conf");
     site.enable_audit(AUDIT_IN_UNIT);
 
-    operator.desk.run(&["plan"], file).saying("net.core.somaxconn=32768").saying("registry.test");
+    operator.desk.run(&["plan", "-v"], file).saying("net.core.somaxconn=32768").saying("registry.test");
     let findings = site.findings();
     let only_that = "lacks kernel settings that master01 has: net.core.somaxconn=32768";
     assert!(findings.iter().any(|finding| finding["what"] == only_that), "{findings:#?}");

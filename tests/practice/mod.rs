@@ -9,6 +9,7 @@ mod defrag;
 mod discover;
 mod drain;
 mod drills;
+mod dry_runs;
 mod endpoint;
 mod etcd_settings;
 mod fault_pairs;

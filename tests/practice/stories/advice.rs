@@ -3,20 +3,32 @@
 use banister::{
     app::Session,
     inspect::{Checked, Finding},
-    procedures::{Defrag, Goal, Renew, Repair, Restore, Task},
+    procedures::{BackUp, Defrag, Extend, Goal, Masters, Renew, Repair, Restore, Rotate, Task, Undo},
 };
 
-/// The command with which a fix begins. A command later in the text depends on what comes before it.
+/// The command in the first clause of a fix. A command later in the text depends on what comes before it.
 fn recommended(finding: &Finding) -> Option<Goal> {
-    let rest =
-        ["Run `banister ", "Continue it with `banister "].iter().find_map(|start| finding.fix.strip_prefix(start))?;
-    match rest.split([' ', '`']).next()? {
-        "repair" => Some(Repair::default().into()),
-        "renew" => Some(Renew::default().into()),
-        "restore" => Some(Restore::default().into()),
-        "defrag" => Some(Defrag::default().into()),
-        _ => None,
+    let (before, rest) = finding.fix.split_once("`banister ")?;
+    let before = before.to_lowercase();
+    let is_order = before.ends_with("run ") || before.ends_with("with ");
+    if !is_order || before.contains(['.', ',', ';', ':', '`']) || before.contains(" and ") {
+        return None;
     }
+    let words: Vec<_> = rest.split('`').next()?.split(' ').collect();
+    let all = words.contains(&"--all");
+    Some(match words[..] {
+        ["repair", ..] => Repair::default().into(),
+        ["renew", ..] if all => Renew::ALL.into(),
+        ["renew", ..] => Renew::default().into(),
+        ["restore", ..] => Restore::default().into(),
+        ["defrag", ..] => Defrag { all, ..Defrag::default() }.into(),
+        ["backup", ..] => BackUp::default().into(),
+        ["apply", ..] => Masters.into(),
+        ["undo", ..] => Undo.into(),
+        ["ca", "extend", ..] => Extend::default().into(),
+        ["ca", "rotate", ..] => Rotate::default().into(),
+        _ => return None,
+    })
 }
 
 /// Tries the advice of every finding of `check`, and of the `refusals` of a command. Returns the first that is blocked.
@@ -27,7 +39,8 @@ pub async fn dead_end(session: &Session, checked: &Checked, refusals: &[Finding]
     let mut tried = Vec::new();
     for finding in shown.observed.findings.iter().chain(own) {
         let Some(goal) = recommended(finding).filter(|goal| !tried.contains(goal)) else { continue };
-        let start = Box::pin(session.start(&Task::whole(goal.clone()), checked.clone())).await;
+        let task = Task::whole(session.instead(&goal, checked).unwrap_or_else(|| goal.clone()));
+        let start = Box::pin(session.start(&task, checked.clone())).await;
         if let Some(blocker) = start.checked.observed.blocking().first() {
             return Some(format!("{}: {} But: {}", finding.headline(), finding.fix, blocker.headline()));
         }

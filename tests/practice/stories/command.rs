@@ -18,7 +18,7 @@ use banister::{
     app::Session,
     cluster::Cluster,
     engine::{
-        Confirmed, Event, Operator, PlanView, Risk, StepId,
+        Confirmed, Event, Operator, PlanView, Prospect, Risk, StepId,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
         questions::Style,
@@ -40,6 +40,7 @@ use banister::{
 use tokio::sync::{Notify, mpsc};
 
 use super::{
+    agreement::{Announced, Executed, refusal},
     events::{Command, End, Transition, Verb},
     judge::{self, Broken, Vitals, Wrong},
 };
@@ -90,6 +91,7 @@ struct Seen {
     acting: Option<Approved>,
     /// Kinds of all steps that were approved.
     kinds: Vec<&'static str>,
+    executed: Executed,
     vitals: Vitals,
     /// Judges a restore and its undo, in place of the vitals.
     referee: Referee,
@@ -132,6 +134,7 @@ impl Attendant {
             shown: None,
             acting: None,
             kinds: Vec::new(),
+            executed: Executed::default(),
             vitals: practice.with(|world| Vitals::of(world)),
             referee: practice
                 .with(|world| Referee::of(world, may_end_quorum).with_forgotten(forgotten(world, &session.cluster))),
@@ -190,20 +193,29 @@ impl Attendant {
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
         let task = Task { goal, stop_after };
         let checked = session.check().await;
+        let announced = if matches!(self.command.end, End::Never | End::AfterPhase(_)) {
+            Some(Box::pin(Announced::of(session, &task, checked.clone())).await)
+        } else {
+            None
+        };
         let start = session.start(&task, checked.clone()).await;
         if let Some(details) = super::advice::dead_end(session, &checked, &start.checked.observed.blocking()).await {
             self.blame(Broken::DeadEnd, details);
         }
-        let Some(prepared) = start.prepared else {
-            let blocker = start.checked.observed.blocking().first().map(banister::inspect::Finding::headline);
-            return Ended { ending: Ending::Blocked, why: blocker.unwrap_or_else(|| "no client for etcd".into()) };
+        let is_last = start.prepared.iter().flatten().all(|prepared| prepared.then.is_none());
+        let ending = if let Some(ending) = refusal(&start) {
+            ending
+        } else {
+            let prepared = start.prepared.unwrap().unwrap();
+            match prepared.engine(self.clone(), events, Arc::default()) {
+                Ok(mut engine) => engine.run(&prepared.steps).await,
+                Err(why) => Outcome::Failed.because(why),
+            }
         };
-        let run = async {
-            let prepared = prepared?;
-            Ok(prepared.engine(self.clone(), events, Arc::default())?.run(&prepared.steps).await)
-        };
-        let banister::engine::Ending { outcome, why } =
-            run.await.unwrap_or_else(|why: String| Outcome::Failed.because(why));
+        if let Some(announced) = announced {
+            self.compare(&announced, &ending, is_last);
+        }
+        let banister::engine::Ending { outcome, why } = ending;
         let ending = match outcome {
             Outcome::Done => Ending::Done,
             Outcome::Failed => Ending::Failed,
@@ -213,6 +225,23 @@ impl Attendant {
         match self.seen.lock().unwrap().last_error.take().filter(|error| !why.contains(error)) {
             Some(error) => Ended { ending, why: format!("{why} ({error})") },
             None => Ended { ending, why },
+        }
+    }
+
+    fn compare(&self, announced: &Announced, ending: &banister::engine::Ending, is_last: bool) {
+        // A dry run stands for a run with flags. At a prompt, the operator can accept what flags cannot.
+        let has_asked = self.command.style != Style::Flags && self.has_approved();
+        if has_asked && self.command.verb == Verb::Undo && matches!(announced.prospect, Prospect::EndsAtStart(..)) {
+            return;
+        }
+        let mut seen = self.seen.lock().unwrap();
+        while let Ok(event) = seen.events.try_recv() {
+            seen.executed.note(&event);
+        }
+        let disagreements = announced.disagreements(&seen.executed, ending, is_last);
+        drop(seen);
+        if !disagreements.is_empty() {
+            self.blame(Broken::UnlikeDryRun, disagreements.join("; "));
         }
     }
 
@@ -303,6 +332,7 @@ impl Attendant {
     }
 
     fn hear(&self, event: Event) {
+        self.seen.lock().unwrap().executed.note(&event);
         match event {
             Event::Preview(_, plan) => self.seen.lock().unwrap().shown = Some(plan),
             Event::Confirmed(step, _) => {

@@ -35,6 +35,7 @@ pub enum Broken {
     BadBackup,
     ValidCommandRefused,
     DeadEnd,
+    UnlikeDryRun,
     NoEnd,
     Panic,
 }
@@ -61,6 +62,7 @@ impl fmt::Display for Broken {
             Self::BadBackup => "a backup went wrong",
             Self::ValidCommandRefused => "a valid command on a healthy cluster was blocked or failed",
             Self::DeadEnd => "a recommended command was blocked",
+            Self::UnlikeDryRun => "a run did not do what its dry run had announced",
             Self::NoEnd => "a command did not end",
             Self::Panic => "a panic",
         })

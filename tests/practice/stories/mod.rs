@@ -3,12 +3,14 @@
 //!
 //! The simulator judges. No operation of banister may end quorum unless its question said so, or leave a member without
 //! its data. No command may leave a certificate beside another key, and exit code 0 means that nothing is worse.
-//! The last restorable backup is never deleted, and a valid command on a healthy cluster is never blocked.
+//! The last restorable backup is never deleted, and a valid command on a healthy cluster is never blocked. A command that
+//! nobody interrupts does what its dry run has announced.
 //!
 //! `cargo test` plays the first seeds. `tests/lab/run --on-request many_stories` plays 5,000.
 //! `tests/README.md` lists the environment variables that select other stories.
 
-mod advice;
+pub mod advice;
+pub mod agreement;
 mod backups;
 mod command;
 mod encryption;
