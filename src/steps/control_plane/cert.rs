@@ -2,6 +2,7 @@
 
 use super::apiserver::{Certs, lacking};
 use crate::{
+    cluster::EtcdPair,
     pki::{San, with_added},
     steps::{
         certs::{hosts::now, reissue::key_note},
@@ -85,6 +86,11 @@ impl StepOn<Cluster> for Sign {
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Certs, plan: &mut Plan) -> Result<()> {
         let source = &cx.source().name;
         let host = seen.ca.host.clone();
+        // kubeasz uses this certificate for etcd too, so the step for etcd may add all that it lacks.
+        let is_of_etcd = EtcdPair::ALL.iter().any(|pair| cx.layout(cx.source()).etcd.cert(*pair) == seen.issued_path);
+        if plan.is_forecast && is_of_etcd && !cx.cluster.etcd().add.is_empty() {
+            return fail(tr!("depends on what the earlier steps change"));
+        }
         let sans = signed_sans(cx, &seen);
         let (on, model) = if seen.issued.is_some() { (&host, &seen.issued_path) } else { (source, &seen.in_use_path) };
         let state = FileState { path: seen.issued_path.clone(), ..cx.on(on).stat(model).await? };
