@@ -66,7 +66,8 @@ pub(super) fn change(cx: &Ctx, steps: &mut Steps) {
 
 fn join(cx: &Ctx, steps: &mut Steps) {
     if !cx.layout(cx.etcd_source()).etcd.is_pod() {
-        return joining::join_etcd_as_unit(cx, steps);
+        joining::join_etcd_as_unit(cx, steps);
+        return;
     }
     for node in &cx.cluster.etcd_hosts.add {
         steps.on_host(node, PrepareHost);
