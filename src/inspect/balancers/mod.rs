@@ -8,7 +8,7 @@ mod read;
 mod setup;
 
 pub use all::{Balancers, Route, Unknown, VirtualIp};
-pub use new_host::{Install, NewFile, NewHost};
+pub use new_host::{BalancerFile, Install, NewHost};
 pub use proxy::LocalProxy;
 pub(super) use read::{add_to, virtual_ips_on};
 pub(super) use setup::KEEPALIVED_CONF;

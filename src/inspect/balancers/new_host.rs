@@ -34,8 +34,9 @@ const LARGEST: u64 = 1 << 20;
 /// Maximum number of them.
 const MOST_FILES: usize = 64;
 
+/// A file that haproxy or keepalived needs on the new master.
 #[derive(Debug, Clone)]
-pub struct NewFile {
+pub struct BalancerFile {
     /// Path, mode and owner.
     pub like: FileState,
     pub content: SecretBytes,
@@ -48,11 +49,11 @@ pub struct Install {
     pub model: Setup,
     pub balancer: Balancer,
     /// Scripts, certificates and error pages.
-    pub needed: Vec<NewFile>,
+    pub needed: Vec<BalancerFile>,
     /// Its configuration, in UTF-8.
-    pub files: Vec<NewFile>,
+    pub files: Vec<BalancerFile>,
     /// `None` for a unit.
-    pub manifest: Option<NewFile>,
+    pub manifest: Option<BalancerFile>,
     /// Whether the kernel must allow it to listen on foreign addresses of IPv6 (`true`) and of IPv4.
     pub nonlocal: Vec<bool>,
 }
@@ -186,7 +187,7 @@ impl<'a> Comparison<'a> {
         if let Starter::Pod(path) = &model.balancer.starter {
             let own = self.cluster.layout(self.new).kube.manifests.join(path.file_name().unwrap_or_default());
             let like = FileState { path: own.clone(), ..there.stat(path).await? };
-            manifest = Some(NewFile { like, content: self.adapted(source, there.need_secret(path).await?) });
+            manifest = Some(BalancerFile { like, content: self.adapted(source, there.need_secret(path).await?) });
             balancer.starter = Starter::Pod(own);
         }
         let states = there.stat_all(model.files().map(|(path, _)| path.to_owned()).collect()).await?;
@@ -195,7 +196,7 @@ impl<'a> Comparison<'a> {
             Vec::new()
         });
         let with_text =
-            |(like, text): (FileState, String)| NewFile { like, content: SecretBytes::new(text.into_bytes()) };
+            |(like, text): (FileState, String)| BalancerFile { like, content: SecretBytes::new(text.into_bytes()) };
         let files: Vec<_> = states.into_iter().zip(texts).map(with_text).collect();
         let needed = self.needed_files(model, source).await?;
         self.users.extend(files.iter().chain(&needed).map(|file| file.like.user.clone()));
@@ -269,7 +270,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// The files that the configuration names or the pod mounts. Of those that exist, only scripts are replaced.
-    async fn needed_files(&mut self, model: &Setup, source: &Master) -> Result<Vec<NewFile>, RemoteError> {
+    async fn needed_files(&mut self, model: &Setup, source: &Master) -> Result<Vec<BalancerFile>, RemoteError> {
         let there = self.remote.on(&model.host);
         let confs = model.keepalived();
         let commands = confs.iter().flat_map(keepalived::Keepalived::commands);
@@ -301,13 +302,14 @@ impl<'a> Comparison<'a> {
                 continue;
             }
             let content = there.need_secret(&like.path).await?;
-            needed.push(NewFile { content: if is_script { self.adapted(source, content) } else { content }, like });
+            needed
+                .push(BalancerFile { content: if is_script { self.adapted(source, content) } else { content }, like });
         }
         Ok(needed)
     }
 
     /// Notes the programs and users that a unit needs, and checks that it reads the same files.
-    async fn check_unit(&mut self, model: &Setup, unit: &str, needed: &[NewFile]) -> Result<(), RemoteError> {
+    async fn check_unit(&mut self, model: &Setup, unit: &str, needed: &[BalancerFile]) -> Result<(), RemoteError> {
         let name = model.balancer.name();
         let mut wanted = BTreeSet::from([name]);
         for conf in model.keepalived() {

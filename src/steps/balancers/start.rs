@@ -7,7 +7,7 @@ use crate::{
     actions::virtual_ip::{ProxyServes, Trial},
     engine::plan::FileDiff,
     inspect::{
-        balancers::{Balancers, Install, NewFile, NewHost},
+        balancers::{BalancerFile, Balancers, Install, NewHost},
         protection::{Passage, Protection},
     },
     remote::{
@@ -72,7 +72,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    fn write_op(&self, NewFile { like, content }: &NewFile) -> Put {
+    fn write_op(&self, BalancerFile { like, content }: &BalancerFile) -> Put {
         let backup = Some(self.cx.backup_path(ABOUT.kind, &like.path));
         let content = Content::Secret(content.clone());
         Put::WriteFile { path: like.path.clone(), content, mode: like.mode, owner: like.owner(), backup }

@@ -25,7 +25,7 @@ pub const ABOUT: About = About::new("leave.kubeconfigs", Risk::Reversible, EtcdN
 pub struct Kubeconfigs;
 
 /// A kubeconfig, and the URL in it.
-pub struct Stale {
+pub struct KubeconfigWithOldUrl {
     node: Node,
     path: PathBuf,
     url: String,
@@ -70,7 +70,7 @@ fn check_maps(maps: &[MapSeen], urls: &[String]) -> Option<Finding> {
     })
 }
 
-async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>> {
+async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<KubeconfigWithOldUrl>> {
     let kube = &cx.layout(node).kube;
     let roots = vec![kube.dir.clone(), "/root/.kube".into()];
     let found =
@@ -80,13 +80,13 @@ async fn find_stale(cx: &Ctx, node: &Node, urls: &[String]) -> Result<Vec<Stale>
         let api = api_in(&cx.remote, &node.name, &path)
             .await?
             .filter(|api| urls.iter().any(|url| url == api.url.trim_end_matches('/')));
-        stale.extend(api.map(|api| Stale { node: node.clone(), path, url: api.url }));
+        stale.extend(api.map(|api| KubeconfigWithOldUrl { node: node.clone(), path, url: api.url }));
     }
     Ok(stale)
 }
 
 /// Components on a host that connect to one of these URLs. A new file alone would not change that.
-async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> Result<Vec<Finding>> {
+async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[KubeconfigWithOldUrl]) -> Result<Vec<Finding>> {
     let mut findings = Vec::new();
     for component in crate::inspect::read_running(&cx.remote.cached(), &node.name).await? {
         let by_file =
@@ -105,7 +105,7 @@ async fn find_users(cx: &Ctx, node: &Node, urls: &[String], stale: &[Stale]) -> 
 
 #[derive(Default)]
 pub struct StaleKubeconfigs {
-    stale: Vec<Stale>,
+    stale: Vec<KubeconfigWithOldUrl>,
     maps: Vec<MapSeen>,
     /// Blockers: clients of a removed master that banister cannot change.
     findings: Vec<Finding>,
@@ -194,7 +194,7 @@ impl StepOn<Cluster> for Kubeconfigs {
             plan.undo(maps.restore(seen.map));
             maps.set(seen, heir, plan).await?;
         }
-        let edits = stale.into_iter().map(|Stale { node, path, url: old }| async move {
+        let edits = stale.into_iter().map(|KubeconfigWithOldUrl { node, path, url: old }| async move {
             let host = &node.name;
             let own = match cx.observed.host(host).and_then(|seen| seen.api.as_ref()) {
                 _ if node.role != Role::Worker => url(node.address, cx.cluster.api_port(&node)),

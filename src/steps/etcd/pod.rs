@@ -23,7 +23,8 @@ const FLAG: &str = "initial-cluster";
 
 pub struct UpdatePod;
 
-pub struct Stale {
+/// What remains to be done until an etcd pod runs with the right list of members.
+pub struct PendingPodUpdate {
     /// `None` if the manifest is up to date, but etcd has not restarted yet.
     edit: Option<Edit>,
     goal: EtcdRestarted,
@@ -31,7 +32,7 @@ pub struct Stale {
 
 impl StepOn<Node> for UpdatePod {
     const ABOUT: &'static About = &ABOUT;
-    type State = Option<Stale>;
+    type State = Option<PendingPodUpdate>;
 
     async fn read(&self, cx: &Ctx, node: &Node) -> Result<Self::State> {
         let mut staying = cx.membership().await?;
@@ -48,7 +49,7 @@ impl StepOn<Node> for UpdatePod {
         let api = cx.api_at(if cx.cluster.is_etcd_host(node) { cx.source() } else { node });
         let goal = EtcdRestarted { host: node.name.clone(), api, initial_cluster: list.value };
         let is_stale = list.edit.is_some() || !cx.missing(&goal).await?.is_empty();
-        Ok(is_stale.then_some(Stale { edit: list.edit, goal }))
+        Ok(is_stale.then_some(PendingPodUpdate { edit: list.edit, goal }))
     }
 
     fn probe(&self, cx: &Ctx, node: &Node, stale: &Self::State) -> Probe {
@@ -67,7 +68,7 @@ impl StepOn<Node> for UpdatePod {
     }
 
     async fn preview(&self, cx: &Ctx, node: &Node, stale: Self::State, plan: &mut Plan) -> Result<()> {
-        let Some(Stale { edit, goal }) = stale else { return Ok(()) };
+        let Some(PendingPodUpdate { edit, goal }) = stale else { return Ok(()) };
         let host = &node.name;
         if let Some(edit) = edit {
             plan.call_etcd(&cx.etcdctl_on(node), MoveLeaderAway { host: host.clone() });

@@ -24,8 +24,9 @@ const GROUP: &str = "kubeadm.k8s.io/";
 
 pub struct Lists(pub MasterList);
 
+/// The copies of kubeadm's settings that still have an old list.
 #[derive(Default)]
-pub struct Stale {
+pub struct OutdatedLists {
     map: Option<MapSeen>,
     files: Vec<Edit>,
 }
@@ -76,17 +77,22 @@ impl Lists {
 
 impl StepOn<Cluster> for Lists {
     const ABOUT: &'static About = &ABOUT;
-    type State = Stale;
+    type State = OutdatedLists;
 
-    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Stale> {
-        let Some(settings) = ApiMap::SETTINGS.read(&cx.kube().await?.1).await? else { return Ok(Stale::default()) };
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<OutdatedLists> {
+        let Some(settings) = ApiMap::SETTINGS.read(&cx.kube().await?.1).await? else {
+            return Ok(OutdatedLists::default());
+        };
         let workers = if self.0.gone.is_empty() { Vec::new() } else { cx.answering_workers().collect() };
         let reads = self.0.answering(cx).chain(workers).map(|node| self.stale_files(cx, node, &settings));
         let files = side_by_side(reads).try_concat().await?;
-        Ok(Stale { map: (self.updated(cx, &settings.text, &settings) != settings.text).then_some(settings), files })
+        Ok(OutdatedLists {
+            map: (self.updated(cx, &settings.text, &settings) != settings.text).then_some(settings),
+            files,
+        })
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, seen: &Stale) -> Probe {
+    fn probe(&self, _: &Ctx, _: &Cluster, seen: &OutdatedLists) -> Probe {
         let files = seen.files.iter().map(|edit| format!("{}:{}", edit.host, edit.file.path.display()));
         let stale = join(seen.map.iter().map(|seen| seen.map.name.to_owned()).chain(files));
         if stale.is_empty() {
@@ -95,7 +101,7 @@ impl StepOn<Cluster> for Lists {
         Probe::Todo(tr!("the list of members is out of date in {stale}", stale))
     }
 
-    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Stale, plan: &mut Plan) -> Result<()> {
+    async fn preview(&self, cx: &Ctx, _: &Cluster, seen: OutdatedLists, plan: &mut Plan) -> Result<()> {
         if let Some(settings) = &seen.map {
             let maps = Maps::open(cx, &ABOUT).await?;
             plan.undo(maps.restore(settings.map));

@@ -16,7 +16,7 @@ use crate::{
     steps::{
         kubeadm::{
             endpoint::maps::Maps,
-            lists::{self, Lists, Stale},
+            lists::{self, Lists, OutdatedLists},
         },
         prelude::*,
     },
@@ -129,7 +129,7 @@ pub struct UpdateLists(pub Arc<Recovery>, pub MasterList);
 
 pub struct OldLists {
     step: Lists,
-    stale: Stale,
+    stale: OutdatedLists,
 }
 
 impl StepOn<Cluster> for UpdateLists {
