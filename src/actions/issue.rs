@@ -2,13 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use bytes::Bytes;
-
 use super::{Action, ActionContext, ActionError, ShortCommand, Shown, run::run_op};
 use crate::{
+    change::signing::Like,
     cluster::HostName,
     guard::Impact,
-    pki::{CertInfo, PrivateKey, Reissue, San, day, reissue_as},
+    pki::{CertInfo, PrivateKey, San, day},
     remote::{
         Content, Op, Put, Reader, SecretBytes,
         op::{Effect, Owner},
@@ -16,13 +15,7 @@ use crate::{
     },
 };
 
-pub use crate::inspect::authorities::Ca;
-
-/// A CA in memory. The key is wiped at the end.
-pub struct Signer {
-    pub cert: Bytes,
-    pub key: PrivateKey,
-}
+pub use crate::{change::signing::Signer, inspect::authorities::Ca};
 
 impl Ca {
     /// Describes the lifetime of a certificate that it signs now. `None` is the lifetime of the certificate's template.
@@ -44,7 +37,7 @@ impl Ca {
             what: format!("{}:{} ({})", self.host, self.key.display(), trs!("CA key")),
             why: e.to_string(),
         })?;
-        Ok(Signer { cert, key })
+        Ok(Signer::new(cert, key))
     }
 }
 
@@ -137,19 +130,11 @@ impl Action for IssueCert {
                 Some(PrivateKey::generate_like(&template).map_err(|e| self.pki(trs!("new key"), &e.to_string()))?)
             }
         };
-        let issued = reissue_as(
-            &Reissue {
-                cert: &pem,
-                ca: &ca.cert,
-                ca_key: &ca.key,
-                sans: &self.sans,
-                new_key: fresh.as_ref().map(PrivateKey::public_key_der),
-                lifetime_days: self.lifetime_days,
-                now: jiff::Timestamp::now().as_second(),
-            },
-            self.common_name(),
-        )
-        .map_err(|e| self.pki(trs!("new certificate"), &e.to_string()))?;
+        let like = Like::new(&template, self.lifetime_days)
+            .with_sans(&self.sans)
+            .with_key(fresh.as_ref())
+            .with_name(self.common_name());
+        let issued = ca.sign(like).map_err(|e| self.pki(trs!("new certificate"), &e.to_string()))?;
         drop(ca);
         for note in &issued.notes {
             cx.say(note);

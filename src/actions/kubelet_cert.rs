@@ -4,10 +4,11 @@ use std::path::PathBuf;
 
 use super::{Action, ActionContext, ActionError, ShortCommand, Shown, issue::Ca, run::run_op};
 use crate::{
+    change::signing::ForUser,
     cluster::HostName,
     formats::kubeconfig_edit::with_identity,
     guard::Impact,
-    pki::{Client, NewClient, San, issue_client},
+    pki::{Client, San},
     remote::{
         Content, Put, SecretBytes,
         op::{Effect, Owner},
@@ -107,16 +108,8 @@ impl Action for IssueKubeletCert {
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
         let ca = self.ca.read(&cx.reader()).await?;
         let failed = |why: String| ActionError::Pki { what: format!("{}:{}", self.host, self.path.display()), why };
-        let client = issue_client(&NewClient {
-            user: &self.user(),
-            group: GROUP,
-            sans: &self.sans,
-            ca: &ca.cert,
-            ca_key: &ca.key,
-            lifetime_days: self.lifetime_days,
-            now: jiff::Timestamp::now().as_second(),
-        })
-        .map_err(|e| failed(e.to_string()))?;
+        let request = ForUser { user: &self.user(), group: GROUP, sans: &self.sans, lifetime_days: self.lifetime_days };
+        let client = ca.new_client(request).map_err(|e| failed(e.to_string()))?;
         let unusual = || {
             failed(tr!("its certificate and key are in a format that banister cannot edit; update this file manually"))
         };

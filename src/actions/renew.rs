@@ -4,11 +4,12 @@ use memchr::memmem;
 
 use super::issue::Signer;
 use crate::{
+    change::signing::Like,
     formats::{
         kubeconfig::{Kubeconfig, Pem, decode},
         kubeconfig_edit::with_certificate,
     },
-    pki::{CertInfo, Reissue, reissue},
+    pki::CertInfo,
     remote::SecretBytes,
 };
 
@@ -21,9 +22,7 @@ pub fn sign_again(cert: &[u8], shown: &str, ca: &Signer, lifetime_days: Option<u
     if old.fingerprint != shown {
         return Err(tr!("the certificate has changed since the plan was made; run again"));
     }
-    let now = jiff::Timestamp::now().as_second();
-    let wanted = Reissue { cert, ca: &ca.cert, ca_key: &ca.key, sans: &old.sans, new_key: None, lifetime_days, now };
-    reissue(&wanted).map(|issued| issued.pem).map_err(|e| e.to_string())
+    ca.sign(Like::new(&old, lifetime_days)).map(|issued| issued.pem).map_err(|e| e.to_string())
 }
 
 /// PEM text with the certificate that `sign` returns for its first one. Its chain and its key stay. `None` if it has none.
@@ -76,7 +75,7 @@ mod tests {
     #[test]
     fn only_the_certificate_that_was_shown_is_signed() {
         let key = crate::pki::PrivateKey::from_pem(&fixture("ca.key")).unwrap();
-        let ca = Signer { cert: fixture("ca.crt").into(), key };
+        let ca = Signer::new(fixture("ca.crt"), key);
         let shown = CertInfo::from_pem(&fixture("server.crt")).unwrap().fingerprint;
         sign_again(&fixture("server.crt"), &shown, &ca, None).unwrap();
         let refused = sign_again(&fixture("peer.crt"), &shown, &ca, None).unwrap_err();

@@ -5,6 +5,7 @@ mod file;
 pub mod rebuild;
 pub mod repair;
 mod rollout;
+pub mod signing;
 
 pub use file::{Diff, FileChange, NewCert};
 pub use rollout::{Order, Rollout, WayBack};

@@ -3,7 +3,7 @@
 use rcgen::{CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
 use secrecy::zeroize::Zeroizing;
 
-use super::{PkiError, PrivateKey, Reissue, Result, San, issue::issue_like};
+use super::{PkiError, PrivateKey, Reissue, Result, San, reissue};
 
 #[derive(Debug)]
 pub struct NewClient<'a> {
@@ -47,9 +47,11 @@ pub fn issue_client(request: &NewClient<'_>) -> Result<Client> {
         ca_key: request.ca_key,
         sans: request.sans,
         new_key: None,
+        common_name: None,
+        changes_ca: true,
         lifetime_days: Some(request.lifetime_days),
         now: request.now,
     };
-    let issued = issue_like(&wanted, None, |_, _| Ok(()))?;
+    let issued = reissue(&wanted)?;
     Ok(Client { cert: issued.pem, key: Zeroizing::new(key.serialize_pem()) })
 }

@@ -44,6 +44,11 @@ pub struct Reissue<'a> {
     pub sans: &'a [San],
     /// Public key (SPKI DER) to use instead of the current one.
     pub new_key: Option<&'a [u8]>,
+    /// Common name to use instead of the current one. The rest of the subject stays.
+    pub common_name: Option<&'a str>,
+    /// Whether the CA may differ from the one that has signed the current certificate. The caller must then have verified
+    /// where that certificate comes from.
+    pub changes_ca: bool,
     /// `None` keeps the lifetime of the current certificate, to the second.
     pub lifetime_days: Option<u32>,
     /// Seconds since the epoch.
@@ -66,37 +71,21 @@ pub fn with_added(old: &[San], add: &[San]) -> Vec<San> {
     old.iter().chain(add).filter(|san| seen.insert(*san)).cloned().collect()
 }
 
-/// Re-issues the current certificate from its own CA, with the given SANs.
+/// Re-issues the current certificate with new dates and with what the request changes.
 ///
 /// Subject, key, usages, constraints and other extensions stay the same, byte for byte. Before it returns, this
 /// function reads the result back, compares it with the request, and verifies its signature with the CA's public key.
 pub fn reissue(request: &Reissue<'_>) -> Result<Issued> {
-    issue_like(request, None, check_leaf)
-}
-
-/// [`reissue`] with another common name. The rest of the subject stays.
-pub fn reissue_as(request: &Reissue<'_>, common_name: Option<&str>) -> Result<Issued> {
-    issue_like(request, common_name, check_leaf)
-}
-
-/// [`reissue`] from the successor of the certificate's CA. The caller must have verified that the former CA has signed it.
-pub fn reissue_from_successor(request: &Reissue<'_>) -> Result<Issued> {
-    issue_like(request, None, |old, _| check_template(old))
-}
-
-/// [`reissue`], if `check` accepts the template and the CA.
-pub(super) fn issue_like(
-    request: &Reissue<'_>,
-    common_name: Option<&str>,
-    check: fn(&X509Certificate<'_>, &X509Certificate<'_>) -> Result<()>,
-) -> Result<Issued> {
     let old_der = pem_to_der(request.cert)?.swap_remove(0);
     let old = parse(&old_der)?;
     let old_info = CertInfo::from_der(&old_der)?;
     let ca_der = ca_of_key(request.ca, request.ca_key)?;
     let ca = parse(&ca_der)?;
     check_ca(&ca, request.now)?;
-    check(&old, &ca)?;
+    if !request.changes_ca {
+        check_issuer(&old, &ca)?;
+    }
+    check_template(&old)?;
 
     let mut notes = Vec::new();
     let dates = dates(request, &old_info, ca.validity(), &mut notes)?;
@@ -110,7 +99,7 @@ pub(super) fn issue_like(
     if old.extensions().iter().any(|e| e.oid.to_id_string() == SCT_LIST) {
         notes.push(trs!("signed certificate timestamps removed: they belong to the old certificate").into());
     }
-    let subject = common_name.map_or_else(|| old.subject().as_raw().to_vec(), |name| subject_with(&old, name));
+    let subject = request.common_name.map_or_else(|| old.subject().as_raw().to_vec(), |name| subject_with(&old, name));
     let wanted = Wanted { subject, extensions: extensions(&old, &ca, &sans, key)?, sans, key, dates };
     let der = signed(ca.subject().as_raw(), request.ca_key, &fresh_serial()?, &wanted)?;
     verify_issued(&der, &old, &ca, &wanted)?;
@@ -173,14 +162,14 @@ fn check_ca(ca: &X509Certificate<'_>, now: i64) -> Result<()> {
     Ok(())
 }
 
-fn check_leaf(old: &X509Certificate<'_>, ca: &X509Certificate<'_>) -> Result<()> {
+fn check_issuer(old: &X509Certificate<'_>, ca: &X509Certificate<'_>) -> Result<()> {
     let subject = name_text(old.subject());
     if !signed_by(old, ca) {
         let issuer = name_text(old.issuer());
         let ca = name_text(ca.subject());
         return Err(PkiError::NotFromThisCa { subject, issuer, ca });
     }
-    check_template(old)
+    Ok(())
 }
 
 fn check_template(old: &X509Certificate<'_>) -> Result<()> {

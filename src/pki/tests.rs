@@ -10,7 +10,17 @@ fn again(cert: &str, ca: &str, sans: &[San]) -> Result<Issued, PkiError> {
 }
 
 fn request<'a>(cert: &'a [u8], ca: &'a [u8], ca_key: &'a PrivateKey, sans: &'a [San]) -> Reissue<'a> {
-    Reissue { cert, ca, ca_key, sans, new_key: None, lifetime_days: None, now: now() }
+    Reissue {
+        cert,
+        ca,
+        ca_key,
+        sans,
+        new_key: None,
+        common_name: None,
+        changes_ca: false,
+        lifetime_days: None,
+        now: now(),
+    }
 }
 
 fn key(name: &str) -> PrivateKey {

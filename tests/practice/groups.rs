@@ -345,6 +345,8 @@ async fn the_approved_copy_of_a_certificate_holds_for_no_other_source() {
         ca_key: &ca_key,
         sans: &cert.sans,
         new_key: None,
+        common_name: None,
+        changes_ca: false,
         lifetime_days: None,
         now: jiff::Timestamp::now().as_second(),
     };

@@ -67,6 +67,8 @@ fn add_san(desk: &TestCluster, san: &San) {
         ca_key: &PrivateKey::from_pem(key.as_bytes()).unwrap(),
         sans: &with_added(&CertInfo::from_pem(cert.as_bytes()).unwrap().sans, std::slice::from_ref(san)),
         new_key: None,
+        common_name: None,
+        changes_ca: false,
         lifetime_days: None,
         now: jiff::Timestamp::now().as_second(),
     });

@@ -61,6 +61,8 @@ fn expire(cluster: &TestCluster, path: &Path, name: &str) {
         ca_key,
         sans: &[],
         new_key: None,
+        common_name: None,
+        changes_ca: false,
         lifetime_days: Some(1),
         now,
     })
@@ -99,7 +101,9 @@ async fn a_stopped_rebuild_continues_to_a_parked_master_and_is_undone() {
     for name in ["apiserver", "etcd/server", "etcd/peer"] {
         assert!(cert(name).sans.contains(&San::Ip([10, 10, 33, 40].into())), "{name}");
     }
-    assert!(cert("apiserver-kubelet-client").valid_at(jiff::Timestamp::now().as_second()));
+    let (renewed, now) = (cert("apiserver-kubelet-client"), jiff::Timestamp::now().as_second());
+    assert!(renewed.valid_at(now));
+    assert!(renewed.days_left(now) > 300, "with its old lifetime of one day, it would expire again tomorrow");
 
     run(&cluster, Undo, 0).await;
     let mut left = differences(&before, &cluster.state());

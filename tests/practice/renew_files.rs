@@ -243,7 +243,19 @@ async fn an_add_keeps_the_validity_and_the_sans_that_the_apiservers_have() {
             let now = jiff::Timestamp::now().as_second() - days_ago * 86_400;
             let sans = &with_added(&info(&old).sans, more);
             let (cert, ca) = (old.as_bytes(), ca.as_bytes());
-            reissue(&Reissue { cert, ca, ca_key, sans, new_key: None, lifetime_days: Some(365), now }).unwrap().pem
+            reissue(&Reissue {
+                cert,
+                ca,
+                ca_key,
+                sans,
+                new_key: None,
+                common_name: None,
+                changes_ca: false,
+                lifetime_days: Some(365),
+                now,
+            })
+            .unwrap()
+            .pem
         };
         let new_masters = [40, 41].map(|last| San::Ip([10, 10, 33, last].into()));
         put(&desk, "master01", "/opt/kubernetes/pki/apiserver.pem", &issue(age, &new_masters));

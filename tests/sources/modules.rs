@@ -61,6 +61,7 @@ const DOING: &[&str] = &[
     "engine::SharedStep",
     "engine::run",
     "pki::issue",
+    "change::signing",
     "steps::Ctx",
     "procedures::prepare",
     "procedures::Prepared",
@@ -70,6 +71,9 @@ const DOING: &[&str] = &[
     "procedures::history::History",
     "engine::PhasedStep",
 ];
+
+/// The functions of `pki` that issue a server or client certificate.
+const ISSUING: &[&str] = &["reissue", "issue_client"];
 
 /// A path from the crate's root, with its line.
 type Use = (usize, Vec<String>);
@@ -197,6 +201,25 @@ fn yaml_of_hosts_has_one_parser() {
         let direct = ["serde_yaml::from_", "serde_yaml::Deserializer"].iter().any(|call| code.contains(call));
         assert!(allowed || !reads_hosts || !direct, "{}: parse with crate::formats::yaml", file.display());
     }
+}
+
+/// Whether a file below `src/` uses the functions of `pki` that issue a server or client certificate.
+fn issues_certificates(file: &Path, source: &str) -> bool {
+    let mut found = Vec::new();
+    uses(source.parse().unwrap(), &module_of(file), &mut found);
+    found.iter().any(|(_, path)| {
+        path.first().is_some_and(|module| module == "pki") && path.iter().any(|name| ISSUING.contains(&name.as_str()))
+    }) || ISSUING.iter().any(|name| source.contains(&format!("pki::{name}")))
+}
+
+/// The simulator plays kubeadm and other tools, so it signs by itself.
+#[test]
+fn only_the_signer_issues_certificates() {
+    let mut all = sources();
+    all.retain(|(file, _)| !file.starts_with("pki") && !file.starts_with("practice"));
+    all.retain(|(file, source)| issues_certificates(file, source));
+    let files: Vec<_> = all.iter().map(|(file, _)| file.as_path()).collect();
+    assert_eq!(files, [Path::new("change/signing.rs")], "issue certificates with change::signing::Signer");
 }
 
 #[test]

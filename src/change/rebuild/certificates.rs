@@ -7,6 +7,7 @@ use super::{
     model::{File, NewMaster, unfit},
 };
 use crate::{
+    change::signing::{ForUser, Lifetime, Like, Signer},
     cluster::KubeLayout,
     formats::{
         kubeconfig::{Kubeconfig, Pem, beside, decode},
@@ -17,14 +18,12 @@ use crate::{
         authorities::{Authorities, Ca},
         kubeadm::created,
     },
-    pki::{CertInfo, NewClient, PrivateKey, Reissue, San, issue_client, reissue, with_added},
+    pki::{CertInfo, PrivateKey, San, with_added},
     remote::SecretBytes,
 };
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
-/// As the API issues it.
-const KUBELET_DAYS: u32 = 365;
 
 pub(super) struct Issuer<'a> {
     conversion: &'a Conversion<'a>,
@@ -53,8 +52,9 @@ impl<'a> Issuer<'a> {
         }
     }
 
-    fn key_of(&self, ca: &Ca) -> Result<PrivateKey, String> {
-        PrivateKey::from_pem(self.originals[&ca.key].expose()).map_err(|error| error.to_string())
+    fn signer(&self, ca: &Ca) -> Result<Signer, String> {
+        let key = PrivateKey::from_pem(self.originals[&ca.key].expose()).map_err(|error| error.to_string())?;
+        Ok(Signer::new(self.originals[&ca.cert].expose().to_vec(), key))
     }
 
     /// The old SANs stay, because the endpoint can be one of them.
@@ -80,17 +80,8 @@ impl<'a> Issuer<'a> {
             return Ok(None);
         }
         let ca = ca.ok_or_else(no_key)?;
-        let lifetime_days = self.conversion.cluster.lifetime_days;
-        let request = Reissue {
-            cert: old.as_bytes(),
-            ca: self.originals[&ca.cert].expose(),
-            ca_key: &self.key_of(ca)?,
-            sans,
-            new_key: None,
-            lifetime_days,
-            now: self.now,
-        };
-        let new = reissue(&request).map_err(|error| error.to_string())?;
+        let like = Like::new(&cert, Lifetime::of(self.conversion.cluster).when_renewed(&cert)).with_sans(sans);
+        let new = self.signer(ca)?.sign(like).map_err(|error| error.to_string())?;
         Ok(Some(text.replacen(old, new.pem.trim_end(), 1)))
     }
 
@@ -121,16 +112,10 @@ impl<'a> Issuer<'a> {
         let trusted = self.authorities.of_kubernetes(&self.conversion.node.name);
         let ca = trusted.and_then(|ca| ca.signer.as_ref()).ok_or_else(|| failed(no_key()))?;
         let user = &format!("system:node:{}", self.conversion.name);
-        let request = NewClient {
-            user,
-            group: "system:nodes",
-            sans: &[],
-            ca: self.originals[&ca.cert].expose(),
-            ca_key: &self.key_of(ca).map_err(&failed)?,
-            lifetime_days: KUBELET_DAYS,
-            now: self.now,
-        };
-        let client = issue_client(&request).map_err(|error| failed(error.to_string()))?;
+        let lifetime_days = Lifetime::of(self.conversion.cluster).when_new();
+        let request = ForUser { user, group: "system:nodes", sans: &[], lifetime_days };
+        let signer = self.signer(ca).map_err(&failed)?;
+        let client = signer.new_client(request).map_err(|error| failed(error.to_string()))?;
         let file = files.get_mut(&path).ok_or_else(|| failed(tr!("the file does not exist")))?;
         let config = Kubeconfig::parse(file.content.expose()).map_err(&failed)?;
         if let Some(Pem::File(link)) =

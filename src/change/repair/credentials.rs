@@ -8,15 +8,14 @@ use super::{
     library::{Candidate, KUBELET_CLIENT, node_name, renaming},
 };
 use crate::{
+    change::signing::{ForUser, Lifetime, Like, Signer},
     cluster::ApiEndpoint,
     formats::kubeconfig::{Kubeconfig, replace_url},
     inspect::needs::{Channel, Pair, Parsed, Problem, required_names},
-    pki::{CertInfo, NewClient, PrivateKey, Reissue, San, issue_client, reissue_as, with_added},
+    pki::{CertInfo, PrivateKey, San, with_added},
     remote::Program,
 };
 
-/// The lifetime in days that kubeadm gives a certificate.
-const USUAL_LIFETIME: u32 = 365;
 const SERVICE_NAMES: [&str; 4] =
     ["kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"];
 
@@ -81,7 +80,7 @@ impl Case<'_> {
         let cluster = &self.planner.checked.cluster;
         let cas = self.planner.trusted(pair.channel).flat_map(|(.., cas)| cas).filter(|ca| ca.valid_at(now()));
         let (ca, ca_key) = cas.into_iter().find_map(|ca| Some((ca, self.planner.find_key(&ca.key_fingerprint)?.0)))?;
-        let ca_pem = ca.to_pem();
+        let signer = Signer::new(ca.to_pem(), ca_key);
         let mut templates = self.templates(pair);
         templates.retain(|one| one.cert.is_from(ca));
         let mut sans = required_names(cluster, &self.planner.hosts(), self.host, &pair.cert);
@@ -108,29 +107,15 @@ impl Case<'_> {
             one.cert.usages.is_empty() || usages.iter().all(|usage| one.cert.usages.iter().any(|own| own == **usage))
         });
         let (user, group) = self.usual_subject(pair);
-        let lifetime_days = cluster.lifetime_days.unwrap_or(USUAL_LIFETIME);
-        let usual = issue_client(&NewClient {
-            user: &user,
-            group,
-            sans: &sans,
-            ca: ca_pem.as_bytes(),
-            ca_key: &ca_key,
-            lifetime_days,
-            now: now(),
-        })
-        .ok()?;
+        let lifetime_days = Lifetime::of(cluster).when_new();
+        let usual = signer.new_client(ForUser { user: &user, group, sans: &sans, lifetime_days }).ok()?;
         let key = key.or_else(|| PrivateKey::from_pem(usual.key.as_bytes()).ok())?;
-        let like = template.map_or(usual.cert, |one| one.cert.to_pem());
-        let request = Reissue {
-            cert: like.as_bytes(),
-            ca: ca_pem.as_bytes(),
-            ca_key: &ca_key,
-            sans: &sans,
-            new_key: Some(key.public_key_der()),
-            lifetime_days: Some(lifetime_days),
-            now: now(),
-        };
-        let issued = reissue_as(&request, template.and_then(|one| one.name.as_deref())).ok()?;
+        let usual = CertInfo::from_pem(usual.cert.as_bytes()).ok()?;
+        let like = Like::new(template.map_or(&usual, |one| &one.cert), Some(lifetime_days))
+            .with_sans(&sans)
+            .with_key(Some(&key))
+            .with_name(template.and_then(|one| one.name.as_deref()));
+        let issued = signer.sign(like).ok()?;
         let origin = tr!("issued for {subject} by the CA {ca}", subject = issued.info.subject, ca = ca.subject);
         Some(Credential { cert: issued.pem, key, origin })
     }

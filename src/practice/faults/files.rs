@@ -87,7 +87,17 @@ fn reissued(host: &Host, cert: PathBuf, ca: &Path, ca_key: &Path, expired: bool)
     sans.retain(|san| expired || *san != own);
     let (days_ago, lifetime_days) = if expired { (500, Some(365)) } else { (0, None) };
     let now = epoch_ms() / 1000 - days_ago * 86_400;
-    let request = Reissue { cert: &old, ca: &ca, ca_key: &ca_key, sans: &sans, new_key: None, lifetime_days, now };
+    let request = Reissue {
+        cert: &old,
+        ca: &ca,
+        ca_key: &ca_key,
+        sans: &sans,
+        new_key: None,
+        common_name: None,
+        changes_ca: false,
+        lifetime_days,
+        now,
+    };
     Some((cert, reissue(&request).ok()?.pem))
 }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::{
     formats::pem,
-    pki::{CertInfo, PrivateKey, Reissue, reissue_from_successor},
+    pki::{CertInfo, PrivateKey, Reissue, reissue},
     practice::{
         files::{Entry, Kind},
         host::Host,
@@ -53,12 +53,14 @@ impl ChangedCas {
             return Some(ca.new.to_pem());
         }
         let ca = self.0.iter().find(|ca| cert.is_from(&ca.old))?;
-        let issued = reissue_from_successor(&Reissue {
+        let issued = reissue(&Reissue {
             cert: cert.to_pem().as_bytes(),
             ca: ca.new.to_pem().as_bytes(),
             ca_key: &ca.key,
             sans: &cert.sans,
             new_key: None,
+            common_name: None,
+            changes_ca: true,
             lifetime_days: None,
             now: jiff::Timestamp::now().as_second(),
         });

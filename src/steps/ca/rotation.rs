@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use super::{clients, keys, limits, signers, survivors};
 use crate::{
+    change::signing::ForUser,
     formats::substitution::key_text,
     inspect::{
         needs::KeyId,
         transition::{Pending, Pods, Purpose, Replaced, RotatedCa, Rotation, Round, Runner, Vault, Work},
         workloads::{Accepted, WorkloadName},
     },
-    pki::{NewClient, authority, issue_client},
+    pki::authority,
     remote::{Program, SecretBytes, tls::ClientIdentity},
     steps::{
         certs::hosts::now,
@@ -281,18 +282,8 @@ fn add_token_holders(draft: &Draft<'_>, pending: &mut Pending) -> bool {
 fn retired_clients(draft: &Draft<'_>, rotation: &Rotation) -> Vec<ClientIdentity> {
     let client = |ca: &RotatedCa| {
         let [_, retired] = ca.certs.in_order(rotation.round);
-        let ca_key = draft.keys.get(&retired.key_fingerprint)?;
-        let ca = retired.to_pem();
-        let request = NewClient {
-            user: "banister-retired-ca",
-            group: "",
-            sans: &[],
-            ca: ca.as_bytes(),
-            ca_key,
-            lifetime_days: 7,
-            now: now(),
-        };
-        let issued = issue_client(&request).ok()?;
+        let request = ForUser { user: "banister-retired-ca", group: "", sans: &[], lifetime_days: 7 };
+        let issued = draft.signer(retired)?.new_client(request).ok()?;
         ClientIdentity::from_pem(issued.cert.as_bytes(), &SecretBytes::new(issued.key.as_bytes().into())).ok()
     };
     rotation.cas.iter().filter(|ca| ca.purposes.contains(&Purpose::Kubernetes)).filter_map(client).collect()

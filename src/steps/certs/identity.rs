@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
+pub(super) use crate::change::signing::is_short_lived;
 use crate::{
     cluster::Role,
     inspect::{
-        HostSeen, SOON_DAYS,
+        HostSeen,
         users::{OwnCertificates, is_of_control_plane},
     },
     pki::{CertInfo, San},
@@ -16,11 +17,6 @@ use crate::{
 
 /// Groups that give a node no more than its own rights.
 const NODE_GROUPS: [&str; 2] = ["system:nodes", "system:node-proxier"];
-
-/// Whether a certificate would be due again at once with its old lifetime.
-pub(super) fn is_short_lived(cert: &CertInfo) -> bool {
-    cert.not_after - cert.not_before <= (SOON_DAYS + 1) * 86_400
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Refusal {

@@ -1,14 +1,12 @@
 //! A kubelet that has lost `kubelet-client-current.pem` cannot ask the API for a new one. So it gets one from the CA.
 
-use super::{
-    identity::is_of_other_host,
-    renew::{ABOUT, USUAL_LIFETIME},
-};
+use super::{identity::is_of_other_host, renew::ABOUT};
 use crate::{
     actions::{
         issue::Ca,
         kubelet_cert::{IssueKubeletCert, Store},
     },
+    change::signing::Lifetime,
     inspect::{
         HostSeen,
         kubelet::{Named, named},
@@ -60,7 +58,7 @@ impl Lost {
             store: Store::OneFile,
             sans: Vec::new(),
             ca,
-            lifetime_days: cx.cluster.lifetime_days.unwrap_or(USUAL_LIFETIME),
+            lifetime_days: Lifetime::of(&cx.cluster).when_new(),
         };
         let host = cx.on(&node.name);
         let (link, dir) = tokio::try_join!(host.stat(path), host.stat(path.parent().unwrap_or(path)))?;

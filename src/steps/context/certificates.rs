@@ -1,6 +1,7 @@
 //! Chooses the CA for a certificate, and begins its edit.
 
 use crate::{
+    change::signing::Lifetime,
     inspect::authorities::{Authorities, Ca},
     pki::CertInfo,
     steps::prelude::*,
@@ -35,7 +36,7 @@ impl Ctx {
         ca: Ca,
     ) -> CertEdit<'a> {
         CertEdit::new(host, file, previous, ca, self.backup_path(step.kind, &file.path))
-            .with_lifetime(self.cluster.lifetime_days)
+            .with_lifetime(Lifetime::of(&self.cluster).when_edited())
     }
 }
 

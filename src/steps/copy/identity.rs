@@ -13,6 +13,7 @@ use super::{
 };
 use crate::{
     actions::kubelet_cert::{IssueKubeletCert, Store},
+    change::signing::{Lifetime, USUAL_LIFETIME},
     cluster::KeyPair,
     formats::{
         kubeconfig::{Kubeconfig, Pem, User, beside, decode},
@@ -26,9 +27,6 @@ use crate::{
 
 /// The file behind the link that kubelet changes when it rotates its certificate.
 const FIRST_ROTATED: &str = "kubelet-client-first.pem";
-
-/// Lifetime of a certificate that kubelet rotates.
-const ROTATED_DAYS: u32 = 365;
 
 /// A certificate of the source master's node.
 #[derive(Debug)]
@@ -48,8 +46,8 @@ enum Place {
 
 impl Own {
     fn like(place: Place, cert: &CertInfo, serves: bool) -> Self {
-        let lifetime_days = u32::try_from((cert.not_after - cert.not_before) / 86_400).unwrap_or(ROTATED_DAYS);
-        Self { place, lifetime_days: lifetime_days.max(ROTATED_DAYS), serves }
+        let lifetime_days = u32::try_from((cert.not_after - cert.not_before) / 86_400).unwrap_or(USUAL_LIFETIME);
+        Self { place, lifetime_days: lifetime_days.max(USUAL_LIFETIME), serves }
     }
 
     /// The file with the certificate comes first.
@@ -113,7 +111,7 @@ pub(super) async fn find(cx: &Ctx, config: &Value) -> Result<Vec<Own>> {
                     continue;
                 }
                 if is_rotated(&pair.cert) {
-                    found.push(Own { place: Place::Files(pair), lifetime_days: ROTATED_DAYS, serves: false });
+                    found.push(Own { place: Place::Files(pair), lifetime_days: USUAL_LIFETIME, serves: false });
                 } else if let Some(cert) = read_cert(cx, source, &pair.cert).await?.filter(is_of_node) {
                     found.push(Own::like(Place::Files(pair), &cert, false));
                 }
@@ -198,7 +196,7 @@ impl Unissued {
             store,
             sans: if own.serves { with_added(&[], &sans) } else { Vec::new() },
             ca: cx.kubernetes_signer(&cx.source().name)?,
-            lifetime_days: cx.cluster.lifetime_days.unwrap_or(own.lifetime_days),
+            lifetime_days: Lifetime::of(&cx.cluster).when_edited().unwrap_or(own.lifetime_days),
         });
         Ok(())
     }

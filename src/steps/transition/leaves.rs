@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use super::Draft;
 use crate::{
+    change::signing::{Lifetime, Like, Signer},
     formats::pem::Block,
     inspect::{HostSeen, SOON_DAYS},
-    pki::{CertInfo, PrivateKey, Reissue, San, reissue_from_successor},
+    pki::{CertInfo, PrivateKey, San},
     steps::{
-        certs::{hosts::now, identity::Identities, renew::USUAL_LIFETIME},
+        certs::{hosts::now, identity::Identities},
         prelude::*,
     },
 };
@@ -138,23 +139,19 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Signs a certificate like `cert`. Its lifetime is at least a year, because the old CA may have cut it short.
+    /// The signer for a CA, if a master has its key.
+    pub fn signer(&self, ca: &CertInfo) -> Option<Signer> {
+        Some(Signer::new(ca.to_pem(), self.keys.get(&ca.key_fingerprint)?.clone()))
+    }
+
+    /// Signs a certificate like `cert` with `ca`, which is its own CA or the successor of that.
     pub fn sign(&self, cert: &CertInfo, ca: &CertInfo, sans: &[San], key: Option<&PrivateKey>) -> Result<CertInfo> {
         let failed = |why: String| ActionError::Pki { what: cert.subject.clone(), why };
-        let ca_key = self.keys.get(&ca.key_fingerprint);
-        let ca_key = ca_key
+        let signer = self
+            .signer(ca)
             .ok_or_else(|| failed(tr!("no reachable host has the key of the CA {issuer}", issuer = ca.subject)))?;
-        let is_short = cert.days_left(cert.not_before) < i64::from(USUAL_LIFETIME);
-        let [template, ca] = [cert, ca].map(CertInfo::to_pem);
-        let request = Reissue {
-            cert: template.as_bytes(),
-            ca: ca.as_bytes(),
-            ca_key,
-            sans,
-            new_key: key.map(PrivateKey::public_key_der),
-            lifetime_days: self.cx.cluster.lifetime_days.or(is_short.then_some(USUAL_LIFETIME)),
-            now: now(),
-        };
-        reissue_from_successor(&request).map(|issued| issued.info).map_err(|why| failed(why.to_string()))
+        let days = Lifetime::of(&self.cx.cluster).in_transition(cert);
+        let like = Like::new(cert, days).with_sans(sans).with_key(key).by_successor();
+        signer.sign(like).map(|issued| issued.info).map_err(|why| failed(why.to_string()))
     }
 }

@@ -83,6 +83,8 @@ impl<'a> Leaf<'a> {
             ca_key: &self.ca.key,
             sans: &self.info.sans,
             new_key: key.map(PrivateKey::public_key_der),
+            common_name: None,
+            changes_ca: false,
             lifetime_days: Some(days.try_into().unwrap()),
             now,
         };
