@@ -6,6 +6,7 @@ use super::{
     confirm::{ConfirmRequest, Failure},
     phase::{Phase, PhasedStep},
     plan::PlanView,
+    remark::Remark,
     step::{Risk, StepId},
     undo::is_undo,
 };
@@ -104,8 +105,8 @@ pub enum Event {
     /// A step failed or was blocked.
     Failed(Failure),
     Note(String),
-    /// What the operator must do after the run.
-    Task(String),
+    /// Follows the last state of its step.
+    Remark(StepId, Remark),
     /// What to change in the installer's inventory. Comes right before the end.
     Inventory(Box<Advice>),
     /// Blockers of a safety check.

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use super::{SharedReads, plan::Plan, texts};
+use super::{Remark, SharedReads, plan::Plan, texts};
 use crate::{actions::ActionError, cluster::HostName, inspect::Finding};
 
 /// Risk of a step, from lowest to highest. The help texts are those of `--auto-approve`.
@@ -169,8 +169,8 @@ pub trait Step: Send + Sync {
         false
     }
 
-    /// What the operator must do after the run, as of the last probe or verification.
-    fn tasks(&self) -> Vec<String> {
+    /// What it has not tested and what it leaves to the operator, as of the last probe or verification.
+    fn remarks(&self) -> Vec<Remark> {
         Vec::new()
     }
 
@@ -201,8 +201,8 @@ pub trait Step: Send + Sync {
         self.preview().await
     }
 
-    /// Checks the effect in the cluster, not exit codes. Returns one line per result. Must change nothing, because the
-    /// engine repeats it after a failure.
+    /// Checks the effect in the cluster, not exit codes. Returns one line per verified result; anything else is a [`Remark`].
+    /// Must change nothing, because the engine repeats it after a failure.
     async fn verify(&self) -> Result<Vec<String>, ActionError>;
 
     /// Checks on live data if the step is safe now. Runs before and after the confirmation, and again before each

@@ -86,6 +86,10 @@ impl Procedure for FollowAddresses {
         })
     }
 
+    fn reversal(&self, _: &Cluster) -> Option<super::Reversal> {
+        Some(super::Reversal::none(trs!("the old files work only at the old addresses")))
+    }
+
     fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
         vec![
             tr!(

@@ -102,6 +102,10 @@ impl Procedure for BackUp {
         if finding.code == Code::EtcdNoAnswer { finding.severity } else { finding.severity.min(Severity::Warn) }
     }
 
+    fn not_tested(&self) -> Vec<String> {
+        vec![tr!("a restore with etcd itself; `banister backup --verify FILE` tests that")]
+    }
+
     fn result_steps(&self) -> &'static [About] {
         &[save::ABOUT]
     }

@@ -5,7 +5,7 @@ use std::{cmp::Reverse, sync::Arc};
 use futures::future::BoxFuture;
 
 use super::{
-    Examination, Goal, Nature, Profile, Steps, Workplace,
+    Examination, Goal, Nature, Profile, Reversal, Steps, Workplace,
     history::{History, Runs},
     offer::{Offer, Situation},
 };
@@ -107,6 +107,16 @@ pub trait Procedure: Send + Sync {
     /// The steps whose verification states the result of a whole run.
     fn result_steps(&self) -> &'static [About] {
         &[]
+    }
+
+    /// What a successful run does not prove.
+    fn not_tested(&self) -> Vec<String> {
+        vec![tr!("the applications, and the clients outside the cluster")]
+    }
+
+    /// How its changes are reversed, or why they are not, if `banister undo` always refuses them.
+    fn reversal(&self, _: &Cluster) -> Option<Reversal> {
+        None
     }
 
     /// What the operator must do after a successful run that has `changed` these hosts.

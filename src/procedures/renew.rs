@@ -122,6 +122,13 @@ impl Procedure for Renew {
         Some(if issues { ClockUse::Certificates } else { ClockUse::Nothing })
     }
 
+    fn not_tested(&self) -> Vec<String> {
+        vec![
+            tr!("the copies of certificates and kubeconfigs on machines outside the cluster"),
+            tr!("the applications, and the clients outside the cluster"),
+        ]
+    }
+
     fn result_steps(&self) -> &'static [About] {
         &[certs::verify::ABOUT]
     }

@@ -385,6 +385,6 @@ impl Procedure for Repair {
     }
 
     fn result_steps(&self) -> &'static [About] {
-        &[files::ABOUT, services::ABOUT, replace::ABOUT, transition::record::FINISH, verify::ABOUT]
+        &[files::ABOUT, replace::ABOUT, transition::record::FINISH, verify::ABOUT]
     }
 }

@@ -276,8 +276,15 @@ impl Procedure for Restore {
         finding.severity
     }
 
+    fn not_tested(&self) -> Vec<String> {
+        vec![
+            tr!("whether volumes and external systems match the restored objects"),
+            tr!("the applications, and the clients outside the cluster"),
+        ]
+    }
+
     fn result_steps(&self) -> &'static [About] {
-        &[replace::ABOUT]
+        &[replace::ABOUT, verify::ABOUT]
     }
 
     fn offer(&self, now: &Situation) -> Offer {

@@ -280,6 +280,15 @@ impl Procedure for Rotate {
         })
     }
 
+    fn reversal(&self, cluster: &Cluster) -> Option<super::Reversal> {
+        let text = match self.last_round() {
+            None => return Some(super::Reversal::none(trs!("to go forward again, repeat the round"))),
+            Some(Round::Drop) => tr!("goes back one round, in which the old keys work, so never use it after a leak"),
+            Some(_) => tr!("goes back one round"),
+        };
+        Some(super::Reversal { command: Some(format!("banister ca rotate {} --round back", cluster.argument())), text })
+    }
+
     fn afterwards(&self, cluster: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
         let command = format!("banister ca rotate {} --round", cluster.argument());
         let only = &self.options.only;

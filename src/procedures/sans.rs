@@ -142,6 +142,10 @@ impl Procedure for Sans {
         checked.as_it_is()
     }
 
+    fn not_tested(&self) -> Vec<String> {
+        vec![tr!("whether DNS and load balancers route clients to the apiservers")]
+    }
+
     fn result_steps(&self) -> &'static [About] {
         &[served::ABOUT]
     }

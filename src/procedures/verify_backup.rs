@@ -58,6 +58,10 @@ impl Procedure for VerifyBackup {
         steps.phase(Phase::BACKUP).on_host(node, *trial).on_cluster(clean::Clean);
     }
 
+    fn not_tested(&self) -> Vec<String> {
+        vec![tr!("whether Kubernetes and the applications work with the restored data")]
+    }
+
     fn refusal(&self, _: &Ctx) -> Option<Finding> {
         let fix = trs!("Run `banister check`, and fix its first finding.");
         Some(Finding::block(None, trs!("no etcd host is reachable for a trial restore"), "", fix))

@@ -9,7 +9,7 @@ pub use super::{Ctx, clients::lists::MasterList, step::StepOn};
 pub use crate::{
     actions::{ActionError, UndoAction, fail},
     cluster::{Cluster, EtcdRuns, HostName, Installed, Node},
-    engine::{About, CertEdit, Edit, EtcdNeed, Plan, Previous, Probe, Risk, plan::CertChange},
+    engine::{About, CertEdit, Edit, EtcdNeed, Plan, Previous, Probe, Remark, Risk, plan::CertChange},
     formats::secrets::Masking,
     inspect::Finding,
     lang::{listed, some_of},

@@ -56,7 +56,7 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
 
     fn preview(&self, cx: &Ctx, target: &T, state: Self::State, plan: &mut Plan) -> impl Answer<()>;
 
-    /// Returns one line per result. Runs after the probe has found the step done; `found` is the text of the probe.
+    /// Returns one line per verified result. Runs after the probe has found the step done; `found` is the text of the probe.
     fn verify(&self, _: &Ctx, _: &T, _: Self::State, found: String) -> impl Answer<Vec<String>> {
         async { Ok(vec![found]) }
     }
@@ -106,9 +106,15 @@ pub trait StepOn<T: Target>: Send + Sync + 'static {
         false
     }
 
-    /// See [`Step::tasks`].
-    fn tasks(&self, _: &Self::State) -> Vec<String> {
+    /// See [`Step::remarks`].
+    fn remarks(&self, _: &Ctx, _: &Self::State) -> Vec<Remark> {
         Vec::new()
+    }
+
+    /// Remarks that need reads of their own, so that they are only searched for after the step has run. Those of the kind
+    /// [`Remark::Verified`] become results of the verification.
+    fn remarks_after_change(&self, _: &Ctx, _: &T) -> impl Answer<Vec<Remark>> {
+        async { Ok(Vec::new()) }
     }
 
     /// Risk in this run, if it can be lower than that of the kind.
@@ -162,7 +168,7 @@ struct Bound<T: Target, S: StepOn<T>> {
 #[derive(Default)]
 struct Left {
     is_whole_step: bool,
-    tasks: Vec<String>,
+    remarks: Vec<Remark>,
 }
 
 impl<T: Target, S: StepOn<T>> Bound<T, S> {
@@ -185,7 +191,7 @@ impl<T: Target, S: StepOn<T>> Bound<T, S> {
 
     fn remember_left(&self, state: &S::State) {
         let is_whole_step = self.step.is_left_to_operator(&self.cx, &self.target, state);
-        self.left.send_replace(Left { is_whole_step, tasks: self.step.tasks(state) });
+        self.left.send_replace(Left { is_whole_step, remarks: self.step.remarks(&self.cx, state) });
     }
 
     fn read(&self) -> impl Answer<S::State> {
@@ -239,8 +245,8 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
         self.left.borrow().is_whole_step
     }
 
-    fn tasks(&self) -> Vec<String> {
-        self.left.borrow().tasks.clone()
+    fn remarks(&self) -> Vec<Remark> {
+        self.left.borrow().remarks.clone()
     }
 
     fn sharing(&self, reads: &SharedReads) -> Option<SharedStep> {
@@ -286,7 +292,14 @@ impl<T: Target, S: StepOn<T>> Step for Bound<T, S> {
         let state = self.read().await?;
         self.remember_left(&state);
         let found = need_done(self.step.probe(&self.cx, &self.target, &state))?;
-        self.step.verify(&self.cx, &self.target, state, found).await
+        let mut results = self.step.verify(&self.cx, &self.target, state, found).await?;
+        for remark in self.step.remarks_after_change(&self.cx, &self.target).await? {
+            match remark {
+                Remark::Verified(result) => results.push(result),
+                other => self.left.send_modify(|left| left.remarks.push(other)),
+            }
+        }
+        Ok(results)
     }
 
     async fn safety_check(&self) -> Result<Vec<Finding>> {

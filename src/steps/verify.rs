@@ -29,6 +29,17 @@ pub struct Answers {
     results: Vec<String>,
     wrong: Vec<String>,
     tasks: Vec<String>,
+    /// The failure tolerance, which is only calculated.
+    tolerance: String,
+}
+
+impl Answers {
+    /// The observed state, with the tolerance next to etcd's voters.
+    fn state(&self) -> Vec<String> {
+        let mut lines = self.results.clone();
+        lines.insert(lines.len().min(1), self.tolerance.clone());
+        lines
+    }
 }
 
 async fn ask_etcd(cx: &Ctx, answers: &mut Answers) -> Result<()> {
@@ -134,8 +145,7 @@ impl StepOn<Cluster> for Verify {
             answers.wrong.extend(cx.missing(&unlisted).await?);
         }
         let Tolerance { result, task } = Tolerance::read(cx).await;
-        // A short screen shows only the first results.
-        answers.results.insert(1, result);
+        answers.tolerance = result;
         answers.tasks.extend(task);
         if answers.wrong.is_empty() {
             answers.tasks.extend(super::clients::leftovers::find(cx).await);
@@ -143,14 +153,17 @@ impl StepOn<Cluster> for Verify {
         Ok(answers)
     }
 
-    fn tasks(&self, answers: &Answers) -> Vec<String> {
-        answers.tasks.clone()
+    fn remarks(&self, _: &Ctx, answers: &Answers) -> Vec<Remark> {
+        let verified = answers.results.iter().cloned().map(Remark::Verified);
+        let tasks = answers.tasks.iter().cloned().map(Remark::Task);
+        let failure = tr!("the failure of a master: {tolerance}", tolerance = answers.tolerance);
+        verified.chain([Remark::NotTested(failure)]).chain(tasks).collect()
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, answers: &Answers) -> Probe {
         // This step only reads, so it is done if nothing is wrong.
         if answers.wrong.is_empty() {
-            return Probe::Done(answers.results.join("; "));
+            return Probe::Done(answers.state().join("; "));
         }
         Probe::Todo(answers.wrong.join("; "))
     }
@@ -159,7 +172,7 @@ impl StepOn<Cluster> for Verify {
         if let Some(unlisted) = unlisted(cx) {
             plan.wait(unlisted, SETTLES);
         }
-        plan.view.notes = [answers.results, answers.wrong].concat();
+        plan.view.notes = [answers.state(), answers.wrong].concat();
         Ok(())
     }
 

@@ -19,7 +19,8 @@ fn change(remove: &[&str], add: &str) -> NamedChange {
 #[test]
 fn a_dead_master_is_removed_from_a_script() {
     let out = exits(&Home::new(), "remove practice:dead-master 10.10.33.39 --no-tui --auto-approve all", 0).out;
-    assert_has(&out, &["master.remove@master03: done", "[result] ", "[next] Wipe master03"]);
+    assert_has(&out, &["master.remove@master03: done", "[result] verified: ", "[next] Wipe master03"]);
+    assert_has(&out, &["[result] not tested: the failure of a master", "[result] rollback: none: removing a master"]);
     assert!(!out.contains("master04"), "{out}");
 }
 

@@ -52,8 +52,9 @@ fn a_runbook_is_alone_on_standard_output() {
 #[test]
 fn a_backup_ends_with_its_path_size_revision_and_next_step() {
     let out = exits(&Home::new(), "backup practice:no-backup", 0).out;
-    let end = out.lines().rev().take(4).collect::<Vec<_>>().join("\n");
-    assert_has(&end, &["[result] /", ".tar (", "B) ", "revision ", "[next] Copy the backup"]);
+    let end = out.lines().rev().take(6).collect::<Vec<_>>().join("\n");
+    assert_has(&end, &["[result] verified: /", ".tar (", "B) ", "revision ", "[next] Copy the backup"]);
+    assert_has(&end, &["[result] not tested: a restore", "[result] rollback: none: "]);
     assert!(!out.contains("No action needed"), "{out}");
 }
 
@@ -62,6 +63,7 @@ fn a_restore_names_its_source_and_ends_with_the_revision() {
     let out = exits(&Home::new(), "practice lost-quorum --fast --no-tui --auto-approve all", 0).out;
     assert_has(&out, &["restore.source"]);
     assert_has(out.split_once("[result]").unwrap().1, &["revision ", "[next] Add masters"]);
+    assert_has(&out, &["[result] rollback: none: the API has started on the restored data"]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use std::{
 use async_trait::async_trait;
 use banister::{
     cluster::Thresholds,
-    engine::{Event, Outcome, blockers_at_start, confirm::Choice},
+    engine::{Event, Outcome, Remark, blockers_at_start, confirm::Choice},
     inspect::{Code, Finding, Severity, check},
     practice::{
         Fault, Options, Practice, Scenario, build,
@@ -210,7 +210,11 @@ async fn a_dead_master_that_is_marked_for_removal_does_not_keep_etcd_full() {
     assert_eq!(defragmented(&desk).len(), 2);
     let notes = &plan_of(&ran, "defrag.members").notes;
     assert!(notes[0].contains("API pauses: without master03"), "{notes:?}");
-    assert!(ran.events.iter().any(|event| matches!(event, Event::Task(text) if text.contains("master03 was down"))));
+    assert!(
+        ran.events
+            .iter()
+            .any(|event| matches!(event, Event::Remark(_, Remark::Task(text)) if text.contains("master03 was down")))
+    );
     assert!(desk.members().await.alarms.is_empty());
 }
 

@@ -48,8 +48,12 @@ fn pids(desk: &TestCluster, pod: &str) -> Vec<u32> {
 }
 
 fn results(ran: &Ran) -> String {
-    let lines = ran.events.iter().filter_map(|e| if let Event::Verified(_, lines) = e { Some(lines) } else { None });
-    lines.flatten().cloned().collect::<Vec<_>>().join("\n")
+    let lines = ran.events.iter().filter_map(|event| match event {
+        Event::Verified(_, lines) => Some(lines.join("\n")),
+        Event::Remark(_, remark) => Some(remark.text().to_owned()),
+        _ => None,
+    });
+    lines.collect::<Vec<_>>().join("\n")
 }
 
 async fn found(desk: &TestCluster, code: Code) -> Vec<Finding> {

@@ -34,7 +34,7 @@ async fn an_endpoint_with_one_master_is_a_single_point_of_failure_and_an_open_ta
     for event in &ran.events {
         match event {
             Event::State(step, StepState::AlreadyDone(seen)) => done.extend([step.kind, seen]),
-            Event::Task(text) => tasks.push_str(text),
+            Event::Remark(_, remark) => tasks.extend(remark.task()),
             _ => {}
         }
     }

@@ -10,6 +10,7 @@ mod panels;
 mod pictures;
 mod plain;
 mod questions;
+mod result;
 mod rows;
 mod screens;
 mod small;

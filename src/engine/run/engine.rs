@@ -201,11 +201,13 @@ impl Engine {
         }
     }
 
-    /// Tells the operator what a step has left to do.
+    /// Tells the operator what a step has not tested, and what it has left to do.
     fn hand_over(&mut self, step: &PhasedStep) -> Result<(), String> {
-        for text in step.tasks() {
-            self.run_log.write(Record::Task { text: text.clone() }).map_err(|e| e.to_string())?;
-            self.send(Event::Task(text));
+        for remark in step.remarks() {
+            if let Some(text) = remark.task() {
+                self.run_log.write(Record::Task { text: text.into() }).map_err(|e| e.to_string())?;
+            }
+            self.send(Event::Remark(step.id(), remark));
         }
         Ok(())
     }

@@ -34,6 +34,10 @@ pub(super) struct Retention {
 }
 
 impl Retention {
+    pub fn restores_expired_certs(&self) -> bool {
+        self.certs_expire.is_some_and(|at| at <= jiff::Timestamp::now().as_second())
+    }
+
     pub fn add(&mut self, record: &Record) {
         match record {
             _ if self.progress == Progress::OfEarlierRelease => {}

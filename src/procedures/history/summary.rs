@@ -43,8 +43,23 @@ pub fn summary(run_logs: &dyn RunLogs, cluster: &Cluster) -> Summary {
     let all = if own.is_empty() { others } else { own };
     let choice = Choice::among(&all);
     let objection = choice.objection(None, cluster).map(|finding| finding.what);
+    let objection = objection.or_else(|| refusal(choice.runs(None).filter(|runs| runs.undoable > 0)?, cluster));
     let undoable = choice.runs(None).filter(|_| objection.is_none()).map_or(0, |runs| runs.undoable);
     Summary { undoable, objection, stopped: find_stopped(&all) }
+}
+
+/// Why the procedure of these runs would refuse their undo, as far as that is known without the hosts.
+fn refusal(runs: &Runs, cluster: &Cluster) -> Option<String> {
+    let goal = Goal::of_known_backup(&runs.backup_name)?;
+    if matches!(goal, Goal::Extend(_)) && runs.retention.restores_expired_certs() {
+        return Some(tr!("the old CA certificates have expired"));
+    }
+    let reversal = goal.reversal(cluster)?;
+    Some(if reversal.command.is_some() {
+        tr!("a CA rotation is rolled back one round at a time")
+    } else {
+        reversal.text
+    })
 }
 
 fn find_stopped(all: &[Runs]) -> Option<Stopped> {

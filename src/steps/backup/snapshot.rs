@@ -211,8 +211,8 @@ impl StepOn<Cluster> for AfterRenewal {
         why_omitted(seen).map_or_else(|| Snapshot.probe(cx, cluster, seen), Probe::Done)
     }
 
-    fn tasks(&self, seen: &Self::State) -> Vec<String> {
-        Vec::from_iter(why_omitted(seen))
+    fn remarks(&self, _: &Ctx, seen: &Self::State) -> Vec<Remark> {
+        Vec::from_iter(why_omitted(seen).map(Remark::Task))
     }
 
     async fn preview(&self, cx: &Ctx, cluster: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {

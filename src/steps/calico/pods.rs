@@ -149,13 +149,16 @@ impl StepOn<Cluster> for RestartPods {
                 desired
             ));
         }
-        let mut results = vec![tr!(
+        Ok(vec![tr!(
             "{here} of {desired} pods are Ready and use the endpoints in the ConfigMap (the DaemonSet reports {ready})",
             here,
             desired,
             ready
-        )];
-        results.extend(describe_unseen(&pods));
-        Ok(results)
+        )])
+    }
+
+    fn remarks(&self, _: &Ctx, CalicoPods { pods, .. }: &Self::State) -> Vec<Remark> {
+        let unseen = pods.as_ref().and_then(describe_unseen);
+        Vec::from_iter(unseen.map(|unseen| Remark::NotTested(tr!("Calico's settings on {unseen}", unseen))))
     }
 }

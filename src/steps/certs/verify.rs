@@ -84,7 +84,7 @@ pub(in crate::steps) async fn unavailable_services(cx: &Ctx) -> Result<Vec<Strin
 
 pub struct Verdict {
     blockers: Vec<Finding>,
-    remarks: Vec<String>,
+    remarks: Vec<Remark>,
 }
 
 impl Verify {
@@ -115,11 +115,13 @@ impl StepOn<Cluster> for Verify {
 
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         if faults::admin_apis(cx).is_empty() {
-            return Ok(Verdict { blockers: self.blockers_on_hosts(cx).await?, remarks: Vec::new() });
+            let untested = tr!("the nodes and the objects in the API, because no apiserver was available");
+            return Ok(Verdict { blockers: self.blockers_on_hosts(cx).await?, remarks: vec![Remark::NotTested(untested)] });
         }
         let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;
         let mut blockers = faults::remaining(cx);
+        let checked = Remark::Verified(tr!("certificates checked on {n} hosts", n = hosts.len()));
         let (certs, services, SecretState { found: secret, .. }) =
             tokio::try_join!(sort_out(cx, remote, &hosts, self.due), unavailable_services(cx), async {
                 UpdateSecret::ForRenewal(self.due).read(cx, &cx.cluster).await
@@ -130,30 +132,37 @@ impl StepOn<Cluster> for Verify {
         }
         blockers.extend(silent_hosts(cx).into_iter().chain(self.foreign.finding()));
         blockers.extend(other_nodes(cx, &self.foreign).await);
-        let mut remarks = vec![tr!("certificates checked on {n} hosts", n = hosts.len())];
-        remarks.extend(certs.skipped);
+        let mut tasks = certs.skipped;
         if let Some(Finding { what, fix, .. }) = pending_requests(&cx.kube().await?.1).await {
-            remarks.push(format!("{what}: {fix}"));
+            tasks.push(format!("{what}: {fix}"));
         }
         if !services.is_empty() {
-            remarks.push(tr!("APIServices that are not available: {services}", services = join(services)));
+            tasks.push(tr!("APIServices that are not available: {services}", services = join(services)));
         }
         for (node, seen) in &hosts {
             let unknown = seen.components.running().filter(|c| matches!(c.runs, Runs::Container(_) | Runs::Other(_)));
             let readers = [Program::Kubelet, Program::ControllerManager, Program::Scheduler];
             for name in unknown.filter(|c| readers.contains(&c.program)).map(|c| c.program.name()) {
-                remarks.push(tr!(
+                tasks.push(tr!(
                     "restart {name} on {host} manually: it is neither a systemd unit nor a static pod",
                     name,
                     host = node.name
                 ));
             }
         }
-        Ok(Verdict { blockers, remarks })
+        Ok(Verdict { blockers, remarks: [checked].into_iter().chain(tasks.into_iter().map(Remark::Task)).collect() })
     }
 
     fn probe(&self, _: &Ctx, _: &Cluster, Verdict { blockers, remarks }: &Self::State) -> Probe {
-        if blockers.is_empty() { Probe::Done(remarks.join("; ")) } else { Probe::Blocked(blockers.clone()) }
+        if !blockers.is_empty() {
+            return Probe::Blocked(blockers.clone());
+        }
+        // A dry run shows only this text, so it includes the files that a renewal skips.
+        Probe::Done(remarks.iter().map(Remark::text).collect::<Vec<_>>().join("; "))
+    }
+
+    fn remarks(&self, _: &Ctx, verdict: &Verdict) -> Vec<Remark> {
+        verdict.remarks.clone()
     }
 
     async fn preview(&self, _: &Ctx, _: &Cluster, _: Self::State, _: &mut Plan) -> Result<()> {

@@ -61,14 +61,17 @@ impl StepOn<Cluster> for ClearAlarm {
         blockers::now(cx).await
     }
 
-    fn tasks(&self, _: &Membership) -> Vec<String> {
+    fn remarks(&self, _: &Ctx, seen: &Membership) -> Vec<Remark> {
         let task = |name: &String| {
             tr!(
                 "{name} was down and was not defragmented. If it comes back with its old data, run `banister defrag` again.",
                 name
             )
         };
-        self.work.absent.iter().map(task).collect()
+        let hashes = (!has_comparable_hashes(seen)).then(|| {
+            tr!("whether the members hold the same data, because these etcd versions do not provide comparable hashes")
+        });
+        self.work.absent.iter().map(task).map(Remark::Task).chain(hashes.map(Remark::NotTested)).collect()
     }
 
     async fn verify(&self, cx: &Ctx, _: &Cluster, seen: Membership, found: String) -> Result<Vec<String>> {
@@ -79,8 +82,6 @@ impl StepOn<Cluster> for ClearAlarm {
             let hashes = cx.etcd.same_hash().await?;
             findings.extend(differing_hashes(&hashes));
             results.push(hashes.to_string());
-        } else {
-            results.push(tr!("these etcd versions do not provide comparable hashes"));
         }
         if findings.is_empty() { Ok(results) } else { Err(ActionError::Blocked(findings)) }
     }

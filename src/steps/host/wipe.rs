@@ -150,13 +150,13 @@ impl StepOn<Node> for Wipe {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, node: &Node, _: Leftovers, found: String) -> Result<Vec<String>> {
+    async fn remarks_after_change(&self, cx: &Ctx, node: &Node) -> Result<Vec<Remark>> {
         let places: Vec<_> = remaining_keys(cx, node).await?.iter().map(|path| path.display().to_string()).collect();
         let advice = tr!(
             "delete these files on {host} yourself, because they contain credentials for the cluster: {names}",
             host = node.name,
             names = some_of(&places)
         );
-        Ok([found].into_iter().chain((!places.is_empty()).then_some(advice)).collect())
+        Ok(Vec::from_iter((!places.is_empty()).then_some(Remark::Task(advice))))
     }
 }

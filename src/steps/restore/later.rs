@@ -74,6 +74,10 @@ impl Step for AfterApi {
         self.step.follows()
     }
 
+    fn remarks(&self) -> Vec<Remark> {
+        self.step.remarks()
+    }
+
     async fn probe(&self) -> Result<Probe> {
         if !has_api(&self.cx, &self.recovery).await? {
             return fail(tr!("etcd does not use the restored data yet"));

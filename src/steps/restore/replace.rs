@@ -213,10 +213,10 @@ impl StepOn<Cluster> for Replace {
         Ok(())
     }
 
-    async fn verify(&self, _: &Ctx, _: &Cluster, _: Progress, found: String) -> Result<Vec<String>> {
+    fn remarks(&self, _: &Ctx, _: &Progress) -> Vec<Remark> {
         let without_log = self.0.chosen.iter().filter(|chosen| chosen.source.lacks_log);
         let losses = without_log.map(|chosen| format!("{}: {}", chosen.source.place, chosen.loss));
-        Ok([found].into_iter().chain(losses).collect())
+        losses.map(|loss| Remark::Task(tr!("Check whether recent changes are missing. {loss}", loss))).collect()
     }
 
     /// A lost host can have returned since the plan, and etcd can have had quorum for a while.

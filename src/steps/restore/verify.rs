@@ -21,6 +21,7 @@ pub struct Verify(pub Arc<Recovery>);
 pub struct Answers {
     results: Vec<String>,
     wrong: Vec<String>,
+    remarks: Vec<Remark>,
 }
 
 impl Verify {
@@ -60,13 +61,17 @@ impl Verify {
         }
         answers.results.push(tr!("each apiserver is ready and can read Secrets"));
         let Some((controllers, report)) = self.controllers(cx).zip(kubelets(cx, &self.0, &self.0.survivors)) else {
-            answers.results.push(tr!("the kubelets cannot report their status until the endpoint points to a master"));
+            answers.remarks.push(Remark::NotTested(tr!(
+                "the kubelets cannot report their status until the endpoint points to a master"
+            )));
             return Ok(());
         };
         answers.wrong.extend(cx.missing(&controllers).await?);
         answers.wrong.extend(cx.missing(&report).await?);
         if cx.cluster.workers.iter().any(|worker| self.0.has_expired_kubelet(&cx.observed, worker)) {
-            answers.results.insert(0, tr!("workers with expired certificates stay NotReady: run `banister renew` now"));
+            answers.remarks.push(Remark::Provisional(tr!(
+                "workers with expired certificates stay NotReady: run `banister renew` now"
+            )));
         } else {
             answers.results.push(tr!("controllers and kubelets renew their Leases"));
         }
@@ -75,10 +80,8 @@ impl Verify {
             |host: &&Node| KubeletIdentity::of(&cx.observed, host).is_some_and(|own| own.find(&nodes).is_none());
         let newer: Vec<_> = cx.cluster.workers.iter().filter(lacks_node).map(|worker| &worker.name).collect();
         if !newer.is_empty() {
-            answers.results.insert(
-                0,
-                tr!("the restored data has no node for {hosts}: restart kubelet there", hosts = listed(newer)),
-            );
+            let task = tr!("the restored data has no node for {hosts}: restart kubelet there", hosts = listed(newer));
+            answers.remarks.push(Remark::Task(task));
         }
         Ok(())
     }
@@ -104,6 +107,10 @@ impl StepOn<Cluster> for Verify {
         } else {
             Probe::Todo(answers.wrong.join("; "))
         }
+    }
+
+    fn remarks(&self, _: &Ctx, answers: &Answers) -> Vec<Remark> {
+        answers.results.iter().cloned().map(Remark::Verified).chain(answers.remarks.iter().cloned()).collect()
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, _: Answers, plan: &mut Plan) -> Result<()> {

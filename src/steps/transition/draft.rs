@@ -207,7 +207,8 @@ impl<'c> Draft<'c> {
             if transition.substitution.bundles.iter().any(|bundle| !bundle.retired.is_empty())
                 || transition.retired_token_key.is_some()
             {
-                transition.warnings.extend(leftovers::in_objects(cx, &api, &transition.substitution).await);
+                let remarks = leftovers::in_objects(cx, &api, &transition.substitution).await;
+                transition.warnings.extend(remarks.iter().map(|remark| remark.text().to_owned()));
             }
         }
         transition.work = Some(work);

@@ -74,12 +74,12 @@ impl Mentions {
     }
 }
 
-pub(super) fn not_searched(why: &impl ToString) -> String {
-    tr!("some objects could not be searched for old values: {why}", why = why.to_string())
+pub(super) fn not_searched(why: &impl ToString) -> Remark {
+    Remark::NotTested(tr!("some objects could not be searched for old values: {why}", why = why.to_string()))
 }
 
 /// One sentence for the leftovers, and one for each kind of object that cannot be read.
-pub(super) async fn in_objects(cx: &Ctx, api: &KubeLook, substitution: &Substitution) -> Vec<String> {
+pub(super) async fn in_objects(cx: &Ctx, api: &KubeLook, substitution: &Substitution) -> Vec<Remark> {
     let is_move = !substitution.addresses.is_empty();
     let kinds: &[_] = if is_move { &WITH_ADDRESSES } else { &WITH_CERTIFICATES };
     let reads: Vec<_> = kinds.iter().map(|[_, path]| api.list_any(path, Mentions::read)).collect();
@@ -99,11 +99,11 @@ pub(super) async fn in_objects(cx: &Ctx, api: &KubeLook, substitution: &Substitu
     }
     if !names.is_empty() {
         let names = some_of(&names);
-        remarks.push(if is_move {
+        remarks.push(Remark::Task(if is_move {
             tr!("update these yourself, because they contain an old address: {names}", names)
         } else {
             tr!("update these yourself, because they contain an old CA or a certificate from it: {names}", names)
-        });
+        }));
     }
     remarks
 }

@@ -8,7 +8,7 @@ use super::{Transition, leftovers, vault, workloads};
 use crate::{
     actions::{admin_config::FetchAdminConfig, run::RunOps},
     inspect::{
-        transition::{Purpose, Record, Vault, Work},
+        transition::{Purpose, Record, Round, Vault, Work},
         workloads::cluster_admins,
     },
     remote::{
@@ -168,45 +168,58 @@ impl StepOn<Cluster> for Finish {
         write(cx, &record, plan)
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Record, found: String) -> Result<Vec<String>> {
+    fn remarks(&self, cx: &Ctx, _: &Record) -> Vec<Remark> {
         let transition = &self.0;
-        let mut results = vec![found, tr!("admin kubeconfig: {path}", path = admin_config(cx).display())];
+        let rotation = transition.record.rotation.as_ref().filter(|_| transition.work == Some(Work::Rotation));
+        let next = rotation.map(|rotation| rotation.round).filter(|round| round.trusts_both()).and_then(Round::next);
+        let unfinished = next.map(|next| {
+            Remark::Provisional(tr!(
+                "The rotation is not finished: the old keys still work until the round `drop` has run. The next round is `{command}`.",
+                command = format!("banister ca rotate {} --round {}", cx.cluster.argument(), next.name())
+            ))
+        });
+        unfinished.into_iter().chain(transition.leftovers.iter().cloned().map(Remark::Task)).collect()
+    }
+
+    async fn remarks_after_change(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Remark>> {
+        let transition = &self.0;
+        let mut saved = vec![tr!("Use the new admin kubeconfig: {path}", path = admin_config(cx).display())];
         let rotation = transition.record.rotation.as_ref().filter(|_| transition.work == Some(Work::Rotation));
         let rotates = |purpose| rotation.map(|rotation| rotation.purposes().contains(&purpose));
         if rotates(Purpose::Etcd) == Some(true) {
             let source = cx.etcd_source();
-            results.push(tr!(
+            saved.push(tr!(
                 "CA bundle for clients of etcd: {path} on {host}",
                 path = cx.layout(source).etcd.ca().display(),
                 host = source.name
             ));
         }
         if !transition.substitution.bundles.is_empty() && rotates(Purpose::Kubernetes) != Some(false) {
-            results.push(tr!(
+            saved.push(tr!(
                 "CA bundle for clients: {path}",
                 path = admin_config(cx).with_file_name(FetchAdminConfig::BUNDLE).display()
             ));
         }
-        results.extend(transition.leftovers.iter().cloned());
-        results.extend(remaining(cx, transition).await.unwrap_or_else(|why| vec![leftovers::not_searched(&why)]));
+        let mut remarks: Vec<_> = saved.into_iter().map(Remark::Provisional).collect();
+        remarks.extend(remaining(cx, transition).await.unwrap_or_else(|why| vec![leftovers::not_searched(&why)]));
         if workload_list(cx).metadata().is_ok_and(|list| list.len() > 0) {
-            results.push(tr!(
+            remarks.push(Remark::Provisional(tr!(
                 "complete list of the workloads that have not restarted: {path}",
                 path = workload_list(cx).display()
-            ));
+            )));
         }
-        Ok(results)
+        Ok(remarks)
     }
 }
 
 /// What the operator has to update or review in the API.
-async fn remaining(cx: &Ctx, transition: &Transition) -> Result<Vec<String>> {
+async fn remaining(cx: &Ctx, transition: &Transition) -> Result<Vec<Remark>> {
     let (_, api) = cx.kube().await?;
     let (objects, workloads) = tokio::join!(
         leftovers::in_objects(cx, &api, &transition.substitution),
         Box::pin(workloads::remaining(&api, transition))
     );
-    let mut all = [objects, workloads?].concat();
+    let mut all = workloads?;
     if transition.work == Some(Work::Rotation) && transition.has_dropped() {
         let admins = cluster_admins(&api).await?;
         all.extend(
@@ -214,5 +227,5 @@ async fn remaining(cx: &Ctx, transition: &Transition) -> Result<Vec<String>> {
                 .then(|| tr!("after a leak, review who is bound to cluster-admin: {names}", names = join(&admins))),
         );
     }
-    Ok(all)
+    Ok(objects.into_iter().chain(all.into_iter().map(Remark::Task)).collect())
 }

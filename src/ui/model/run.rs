@@ -10,7 +10,7 @@ use crate::{
         event::Outcome,
     },
     inspect::{Finding, installer::Advice},
-    procedures::offer::Intent,
+    procedures::{Tally, offer::Intent},
     ui::{brief::Brief, browser::Browser, message::Outline, steps::StepRow},
 };
 
@@ -62,8 +62,8 @@ pub struct Run {
     /// With the summary and the time.
     pub end: Option<(Outcome, String, Duration)>,
     pub report: Option<PathBuf>,
-    /// What the steps have left to the operator.
-    pub tasks: Vec<String>,
+    /// What the steps have reported for the result.
+    pub tally: Tally,
     pub inventory: Option<Box<Advice>>,
 }
 

@@ -183,7 +183,7 @@ impl Model {
 
     /// Lines for the shell after the terminal is restored: the result of the run or the training.
     pub fn farewell(&self) -> Vec<String> {
-        [crate::ui::training::farewell(self), crate::ui::pages::result::farewell(self)].into_iter().flatten().collect()
+        crate::ui::training::farewell(self).into_iter().chain(crate::ui::pages::result::farewell(self)).collect()
     }
 
     /// Whether the engine is working, so that quitting would interrupt it.

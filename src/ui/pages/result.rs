@@ -5,12 +5,9 @@ use std::{collections::BTreeSet, time::Duration};
 use super::{Sheet, plan, run};
 use crate::{
     cluster::Voters,
-    engine::{
-        Risk,
-        event::{Outcome, StepState},
-    },
+    engine::event::{Outcome, StepState},
     inspect::installer::Advice,
-    procedures::Goal,
+    procedures::{Circumstances, Conclusion, Goal, Task, UndoState},
     remote::clean,
     ui::{
         draw::{Lines, Tone, span},
@@ -21,6 +18,9 @@ use crate::{
     },
 };
 
+/// The text after a bullet lines up with that of [`Lines::fact`].
+const BULLET_COLUMN: usize = 11;
+
 pub fn describe(outcome: Outcome) -> (char, &'static str, Tone) {
     match outcome {
         Outcome::Done => ('✓', trs!("DONE"), Tone::Good),
@@ -30,16 +30,57 @@ pub fn describe(outcome: Outcome) -> (char, &'static str, Tone) {
     }
 }
 
+fn conclude(model: &Model, outcome: Outcome) -> Conclusion {
+    let run = &model.run;
+    let undo = match (model.practice, model.checking) {
+        (true, _) => UndoState::Simulated,
+        // The run logs are read again with the check that follows a run.
+        (false, true) => UndoState::Unread,
+        (false, false) => UndoState::Read(&model.history),
+    };
+    let mut conclusion = run.tally.conclude(&Circumstances {
+        task: &Task::whole(run.intent.goal.clone()),
+        outcome,
+        cluster: &model.cluster,
+        observed: model.observed.as_ref().map(|(observed, _)| &**observed),
+        undo,
+    });
+    if run.outline.as_ref().is_some_and(|outline| outline.file.is_some())
+        && run.steps.iter().any(|step| step.approved.is_some())
+    {
+        conclusion.to_do.push(tr!("This run changed {file}: commit it.", file = model.cluster.path.display()));
+    }
+    conclusion
+}
+
+/// The open tasks come first. They are in the body, which scrolls, so that no screen is too small for them.
 pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some((outcome, summary, ended)) = &model.run.end else { return };
     let run = &model.run;
+    let conclusion = conclude(model, *outcome);
     let (sign, word, tone) = describe(*outcome);
     sheet.tone = tone;
     sheet.entitle(&format!("{sign} {word}: {}", plan::title(run)), tone);
+    add_part(trs!("to do"), &conclusion.to_do, Tone::Strong, &mut sheet.body);
+    for task in &conclusion.to_do {
+        sheet.add_quoted(task);
+    }
     if let Some(advice) = &run.inventory {
         add_advice(advice, sheet);
     }
     sheet.body.fact(trs!("steps"), summary, Tone::Plain);
+    sheet.body.fact(trs!("score"), &crate::ui::training::farewell(model).unwrap_or_default(), Tone::Strong);
+    if let Some(failure) = run.failure.as_ref()
+        && *outcome != Outcome::Done
+    {
+        sheet.body.blank();
+        run::add_failure(model, failure, sheet);
+        sheet.body.blank();
+    }
+    if let Some(reversal) = &conclusion.rollback {
+        sheet.body.fact(trs!("rollback"), &reversal.sentence(), Tone::Plain);
+        sheet.commands.extend(reversal.command.clone().map(Into::into));
+    }
     // A repair ends with a run that only checks. Its figures would read as if the whole repair had changed nothing.
     if !matches!(run.intent.goal, Goal::Repair(_)) || run.questions() > 0 {
         let all = ended.saturating_sub(run.began);
@@ -48,47 +89,25 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         sheet.body.fact(trs!("time"), &tr!("{all} in total, {running} running", all, running), Tone::Plain);
         add_changes(model, &mut sheet.body);
     }
-    add_verified(model, &mut sheet.body);
-
-    let lines = &mut sheet.body;
-    let file = model.cluster.path.display();
+    add_part(trs!("verified"), &conclusion.verified, Tone::Plain, &mut sheet.body);
+    add_part(trs!("not tested"), &conclusion.not_tested, Tone::Plain, &mut sheet.body);
     if let Some(report) = &run.report {
-        lines.fact(trs!("report"), &report.display().to_string(), Tone::Plain);
-    }
-    let last = run.steps.iter().rfind(|step| step.took().is_some() && step.info.risk > Risk::ReadOnly);
-    let ends_with_removal = last.is_some_and(|step| step.info.risk == Risk::Quorum && step.is_lasting());
-    let is_change = !run.intent.goal.is_undo() && !run.intent.goal.is_routine();
-    if model.history.undoable > 0 && !ends_with_removal && !model.practice && is_change {
-        let command = format!("banister undo {}", shell_words::quote(&file.to_string()));
-        lines.fact(trs!("undo"), &command, Tone::Plain);
-        sheet.commands.push(command.into());
-    }
-    lines.fact(trs!("score"), &crate::ui::training::farewell(model).unwrap_or_default(), Tone::Strong);
-    if let Some(failure) = run.failure.as_ref()
-        && *outcome != Outcome::Done
-    {
-        lines.blank();
-        run::add_failure(model, failure, sheet);
+        sheet.body.fact(trs!("report"), &report.display().to_string(), Tone::Plain);
     }
 
-    let mut next = run.tasks.clone();
-    if *outcome == Outcome::Done {
-        next.extend(run.intent.goal.afterwards(&model.cluster, &|node| plan::changes(run, node)));
-    }
-    if run.outline.as_ref().is_some_and(|outline| outline.file.is_some())
-        && run.steps.iter().any(|step| step.approved.is_some())
-    {
-        next.push(tr!("This run changed {file}: commit it.", file));
-    }
-    next.push(tr!("Press Esc for the state of the cluster and all actions."));
     sheet.label = span(trs!("Next"), Tone::Strong);
     menu::add(model, &mut sheet.foot);
-    for words in next {
-        sheet.foot.labelled("•", 2, &words, Tone::Plain);
+    sheet.foot.labelled("•", 2, trs!("Press Esc for the state of the cluster and all actions."), Tone::Plain);
+}
+
+/// Adds the items of one part of the conclusion, each with a bullet and in full.
+fn add_part(label: &str, items: &[String], tone: Tone, lines: &mut Lines) {
+    for (at, item) in items.iter().enumerate() {
+        let lead = text::pad(if at == 0 { label } else { "" }, BULLET_COLUMN) + "•";
+        lines.labelled(&lead, BULLET_COLUMN + 2, &clean::text(item), tone);
     }
 }
 
-/// Comes first: on a small screen, the rest can scroll.
 fn add_advice(advice: &Advice, sheet: &mut Sheet<'_>) {
     let edits = advice.edit_lines().join("\n");
     sheet.body.prose(&advice.why, Tone::Warn);
@@ -110,7 +129,8 @@ fn add_changes(model: &Model, lines: &mut Lines) {
     lines.fact(trs!("voters"), &compare(|voters| voters.total.to_string()), Tone::Plain);
     let margins = compare(|voters| voters.margin().max(0).to_string());
     // An open task can mean that the API endpoint tolerates less than etcd does.
-    let margins = if model.run.tasks.is_empty() { margins } else { tr!("{margins} (etcd members)", margins) };
+    let margins =
+        if model.run.tally.step_tasks().is_empty() { margins } else { tr!("{margins} (etcd members)", margins) };
     lines.fact(trs!("can lose"), &margins, Tone::Strong);
     let done = model.run.steps.iter().filter(|step| matches!(step.state, StepState::Done(_)));
     let plans = done.clone().filter_map(StepRow::view);
@@ -128,17 +148,6 @@ fn add_changes(model: &Model, lines: &mut Lines) {
     lines.fact(trs!("changed"), &changed, Tone::Plain);
 }
 
-fn add_verified(model: &Model, lines: &mut Lines) {
-    let verified = model.run.steps.iter().take(model.run.current + 1).rev().find_map(|step| match &step.state {
-        StepState::AlreadyDone(seen) => Some(seen.clone()),
-        StepState::Done(_) => Some(step.results.join("\n")),
-        _ => None,
-    });
-    let before = lines.all.len();
-    lines.fact(trs!("verified"), &verified.unwrap_or_default(), Tone::Plain);
-    lines.shorten(before + 5);
-}
-
 pub fn fill_crash(model: &Model, sheet: &mut Sheet<'_>) {
     sheet.tone = Tone::Bad;
     sheet.entitle(trs!("✗ banister crashed: this is a bug."), Tone::Bad);
@@ -149,9 +158,16 @@ pub fn fill_crash(model: &Model, sheet: &mut Sheet<'_>) {
     sheet.body.prose(next, Tone::Strong);
 }
 
-/// Line for the shell after the terminal is restored.
-pub fn farewell(model: &Model) -> Option<String> {
+/// Lines for the shell after the terminal is restored: what remains to do, and how the run has ended.
+pub fn farewell(model: &Model) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Some((outcome, ..)) = &model.run.end {
+        let advice = model.run.inventory.iter().flat_map(|advice| advice.lines());
+        lines.extend(advice.map(|line| format!("[inventory] {line}")));
+        lines.extend(conclude(model, *outcome).task_lines());
+    }
     let crash = model.fatal.as_ref().map(|what| tr!("banister crashed: {what}", what));
     let end = model.run.end.as_ref().map(|(outcome, summary, _)| format!("{}: {summary}", describe(*outcome).1));
-    crash.or(end).map(|line| clean::line(&line))
+    lines.extend(crash.or(end));
+    lines.iter().map(|line| clean::line(line)).collect()
 }

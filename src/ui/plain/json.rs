@@ -106,6 +106,7 @@ pub enum Record<'a> {
         text: &'a str,
     },
     Inventory(&'a Advice),
+    Conclusion(&'a crate::procedures::Conclusion),
     Result {
         outcome: OutcomeJson,
         exit_code: u8,
@@ -137,7 +138,8 @@ impl<'a> Record<'a> {
                 undo: failure.undo.as_ref().map(UndoJson::of),
             }),
             Event::Inventory(advice) => Self::Inventory(advice),
-            Event::Note(text) | Event::Task(text) => Self::Note { text },
+            Event::Note(text) => Self::Note { text },
+            Event::Remark(_, remark) => Self::Note { text: remark.task()? },
             Event::Refused(findings) => Self::Blocked { step: None, findings: FindingJson::all(findings) },
             Event::Asking(_) | Event::Waiting(_) | Event::Finished(..) => return None,
         })

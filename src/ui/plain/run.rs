@@ -115,7 +115,7 @@ impl Plain {
                 results.iter().flat_map(|result| self.step(id, &tr!("verified: {result}", result))).collect()
             }
             Event::Failed(failure) => self.format_failure(failure),
-            Event::Waiting(_) | Event::Task(_) => Vec::new(),
+            Event::Waiting(_) | Event::Remark(..) => Vec::new(),
             Event::Inventory(advice) => prefixed("[inventory]", &advice.lines().join("\n")),
             Event::Note(line) => prefixed("[run]", &tr!("note: {line}", line)),
             Event::Refused(findings) => findings.iter().flat_map(|f| finding(trs!("[run] blocked:"), f)).collect(),

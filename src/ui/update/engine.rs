@@ -78,6 +78,7 @@ fn ask(model: &mut Model, request: ConfirmRequest) {
 
 pub fn event(model: &mut Model, event: Event) {
     let stops = matches!(model.run.stopping, Stopping::Soon | Stopping::AndQuit);
+    model.run.tally.observe(&event);
     match event {
         Event::Preview(id, plan) => planned(model, &id, &plan),
         Event::Asking(_) if stops => model.effects.push(Effect::Decline),
@@ -100,7 +101,6 @@ pub fn event(model: &mut Model, event: Event) {
                 step.doing.get_or_insert(Doing::new(None, model.now.at)).advance(progress, model.now.at);
             }
         }
-        Event::Task(text) => model.run.tasks.push(text),
         Event::Inventory(advice) => model.run.inventory = Some(advice),
         Event::Note(text) => {
             model.journal.note(model.now.epoch, None, &text);

@@ -280,7 +280,7 @@ impl Outage {
         while let Ok(event) = sent.try_recv() {
             match event {
                 Event::State(id, StepState::AlreadyDone(seen)) if id.kind == "verify.final" => lines.push(seen),
-                Event::Task(text) => lines.push(text),
+                Event::Remark(_, remark) => lines.extend(remark.task().map(str::to_owned)),
                 Event::Verified(id, results) if id.kind == "change.finish" => lines.extend(results),
                 _ => {}
             }

@@ -1,85 +1,88 @@
-//! The last lines of a non-interactive run: its result, and what to do next.
+//! The last lines of a non-interactive command: its result, and what to do next.
 
 use std::sync::Arc;
 
 use crate::{
     app::paths,
-    cluster::{Cluster, Node},
-    engine::{Event, Outcome, StepId, event::StepState},
-    procedures::{Listing, Nature, Prepared, Task},
+    cluster::Cluster,
+    engine::{Event, Outcome},
+    inspect::Observed,
+    procedures::{Circumstances, Conclusion, Goal, Listing, Prepared, Tally, Task, UndoState},
 };
 
 pub(super) struct Recap {
     task: Task,
     cluster: Arc<Cluster>,
-    /// Whether another round of the same procedure follows, which then says what to do next.
-    is_continued: bool,
-    /// Whether this is the last round, after others have changed the cluster.
+    observed: Arc<Observed>,
+    /// The stage that follows a successful run.
+    then: Option<Goal>,
+    /// How this stage has ended. The command can still fail in the check of the next one.
+    outcome: Option<Outcome>,
+    /// Whether earlier stages have run, so that there is a result even if this one changes nothing.
     concludes: bool,
     is_simulated: bool,
-    started: Vec<StepId>,
-    results: Vec<String>,
-    tasks: Vec<String>,
+    tally: Tally,
 }
 
 impl Recap {
     pub fn new(task: Task, prepared: &Prepared, is_simulated: bool) -> Self {
-        let is_continued = prepared.then.as_ref().is_some_and(|next| next.id() == task.goal.id());
         Self {
             task,
             cluster: prepared.cx.cluster.clone(),
-            is_continued,
+            observed: prepared.cx.observed.clone(),
+            then: prepared.then.clone(),
+            outcome: None,
             concludes: prepared.conclusion.is_some(),
             is_simulated,
-            started: Vec::new(),
-            results: Vec::new(),
-            tasks: Vec::new(),
+            tally: Tally::default(),
         }
+    }
+
+    /// Includes the stages that the same command has finished before.
+    pub fn after(self, mut earlier: Self) -> Self {
+        earlier.tally.end_stage(&earlier.task.goal, &earlier.cluster, &self.task.goal);
+        let concludes = self.concludes || earlier.concludes || earlier.tally.has_started();
+        Self { tally: self.tally.after(earlier.tally), concludes, ..self }
     }
 
     pub fn observe(&mut self, event: &Event) {
-        let tells_result = |step: &StepId| self.task.goal.result_steps().iter().any(|about| about.kind == step.kind);
-        match event {
-            Event::State(step, StepState::Running) => self.started.push(step.clone()),
-            Event::State(step, StepState::AlreadyDone(seen)) if tells_result(step) => self.results.push(seen.clone()),
-            Event::Verified(step, results) if tells_result(step) => self.results.extend_from_slice(results),
-            Event::Task(text) => self.tasks.push(text.clone()),
-            _ => {}
+        if let Event::Finished(outcome, _) = event {
+            self.outcome = Some(*outcome);
         }
+        self.tally.observe(event);
     }
 
     pub fn has_started(&self) -> bool {
-        !self.started.is_empty()
+        self.tally.has_started()
+    }
+
+    /// `outcome` is that of the whole command.
+    pub fn conclusion(&self, outcome: Outcome) -> Conclusion {
+        let mut tally = self.tally.clone();
+        if let Some(next) =
+            self.then.as_ref().filter(|_| self.outcome == Some(Outcome::Done) && outcome != Outcome::Done)
+        {
+            tally.end_stage(&self.task.goal, &self.cluster, next);
+        }
+        let history = (!self.is_simulated && !self.task.goal.is_routine()).then(|| paths::history(&self.cluster));
+        tally.conclude(&Circumstances {
+            task: &self.task,
+            outcome,
+            cluster: &self.cluster,
+            observed: Some(&self.observed),
+            undo: history.as_ref().map_or(UndoState::Simulated, UndoState::Read),
+        })
     }
 
     pub fn lines(&self, outcome: Outcome) -> Vec<String> {
-        let as_next = |text: &String| format!("[next] {text}");
         // A part of another command leaves the conclusion to that command.
-        if !(self.has_started() || self.concludes) || self.task.goal.profile().listing == Listing::Never {
-            return self.tasks.iter().map(as_next).collect();
+        let is_part = self.task.goal.profile().listing == Listing::Never;
+        let is_continued =
+            outcome == Outcome::Done && self.then.as_ref().is_some_and(|next| next.id() == self.task.goal.id());
+        if !is_continued && (self.concludes || (self.has_started() && !is_part)) {
+            self.conclusion(outcome).lines()
+        } else {
+            Conclusion { to_do: self.tally.step_tasks(), ..Conclusion::default() }.task_lines()
         }
-        let results = self.results.iter().filter(|_| outcome == Outcome::Done);
-        let results = results.flat_map(|text| text.split("; ")).map(|text| format!("[result] {text}"));
-        results.chain(self.tasks.iter().chain(&self.next_steps(outcome)).map(as_next)).collect()
-    }
-
-    fn next_steps(&self, outcome: Outcome) -> Vec<String> {
-        let changed = |node: &Node| self.started.iter().any(|step| step.host.as_ref() == Some(&node.name));
-        let mut next = match (outcome, self.task.stop_after) {
-            (Outcome::Done, _) if self.is_continued => return Vec::new(),
-            (Outcome::Done, None) => self.task.goal.afterwards(&self.cluster, &changed),
-            (Outcome::Done, Some(_)) => {
-                vec![tr!("To run any remaining phases, repeat the command without --stop-after.")]
-            }
-            _ => vec![tr!("To continue, resolve what stopped the run and repeat the command.")],
-        };
-        let is_change = self.task.goal.profile().nature == Nature::Change;
-        if is_change && !self.is_simulated && paths::history(&self.cluster).undoable > 0 {
-            next.push(tr!(
-                "To see what can be rolled back: banister undo {cluster} --dry-run",
-                cluster = self.cluster.argument()
-            ));
-        }
-        next
     }
 }

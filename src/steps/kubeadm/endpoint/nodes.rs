@@ -20,14 +20,14 @@ pub(super) fn test_from(cx: &Ctx, endpoint: &ApiEndpoint, nodes: &[&Node]) -> Te
 }
 
 /// The result for the operator. The nodes of dead masters do not count.
-pub(super) async fn count_ready(cx: &Ctx, api: &KubeLook) -> Result<String> {
+pub(super) async fn count_ready(cx: &Ctx, api: &KubeLook) -> Result<Remark> {
     let mut nodes = list_nodes(api).await?;
     let leaves = |node: &NodeSeen| cx.cluster.masters.remove.iter().any(|old| node.has_address(old.address));
     nodes.retain(|node| node.ready == Ready::Yes || !leaves(node));
     let late = join(nodes.iter().filter(|node| node.ready != Ready::Yes).map(|node| &node.name));
     Ok(if late.is_empty() {
-        tr!("all {n} nodes are Ready", n = nodes.len())
+        Remark::Verified(tr!("all {n} nodes are Ready", n = nodes.len()))
     } else {
-        tr!("not Ready: {nodes}", nodes = late)
+        Remark::Task(tr!("Check the nodes that were not Ready after the endpoint changed: {nodes}", nodes = late))
     })
 }

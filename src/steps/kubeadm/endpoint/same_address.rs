@@ -165,7 +165,7 @@ impl StepOn<Cluster> for Return {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Returned, found: String) -> Result<Vec<String>> {
-        Ok(vec![found, count_ready(cx, &cx.kube().await?.1).await?])
+    async fn remarks_after_change(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Remark>> {
+        Ok(vec![count_ready(cx, &cx.kube().await?.1).await?])
     }
 }

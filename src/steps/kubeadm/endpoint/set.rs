@@ -161,16 +161,16 @@ impl StepOn<Cluster> for SetEndpoint {
         Ok(())
     }
 
-    async fn verify(&self, cx: &Ctx, _: &Cluster, _: Configured, found: String) -> Result<Vec<String>> {
+    async fn remarks_after_change(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Remark>> {
         let (_, api) = cx.kube().await?;
-        let mut results = vec![found, count_ready(cx, &api).await?];
+        let mut remarks = vec![count_ready(cx, &api).await?];
         if returning(cx).is_none() {
             let mut old: Vec<_> =
                 cx.observed.endpoints.all_maps().iter().filter_map(|seen| seen.endpoint.clone()).collect();
             old.retain(|one| one.host != self.0.host);
-            results.extend(other_objects(&api, &old, &CHANGED).await);
-            results.extend(advice_for(&nodes_without_login(cx, &api, &self.0).await?, &self.0));
+            remarks.extend(other_objects(&api, &old, &CHANGED).await.into_iter().map(Remark::Task));
+            remarks.extend(advice_for(&nodes_without_login(cx, &api, &self.0).await?, &self.0).map(Remark::Task));
         }
-        Ok(results)
+        Ok(remarks)
     }
 }
