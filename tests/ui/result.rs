@@ -7,7 +7,7 @@ use banister::{
         history::Summary,
     },
 };
-use ratatui::crossterm::event::KeyCode;
+use crossterm::event::KeyCode;
 
 use super::small::small;
 use crate::support::fixtures::{cluster, id, join, key};

@@ -103,6 +103,7 @@ async fn the_first_plan_names_what_a_rotation_leaves_alone_and_the_rest_restarts
     outage.assert_blocked(Rotate::default(), "Run one round at a time").await;
     outage.style = Style::Prompts(Pace::Phase);
     let told = outage.run_all(Rotate::one(RoundChoice::Trust)).await;
+    told.says("the old keys still work").says("--round switch");
     told.ends(Outcome::Done)
         .says("statefulset apps/database (a restart loses its local data)")
         .says("statefulset apps/archive (a single replica)")
