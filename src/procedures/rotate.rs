@@ -1,11 +1,17 @@
 //! Replaces the CAs and the service account key in three rounds. Each round is one run, and begins with a new check.
+//! `rounds` has their order, and `menu` what the wizard offers.
+
+mod menu;
+mod rounds;
 
 use futures::future::BoxFuture;
+pub use menu::WorkloadChoice;
+pub use rounds::RoundChoice;
 
 use super::{
     Examination, Procedure, Profile, Workplace,
     history::{History, Runs},
-    offer::{Form, Next, Offer, Situation, Verdict, Way},
+    offer::{Offer, Situation},
     transition::{self, context, examined},
 };
 use crate::{
@@ -14,7 +20,7 @@ use crate::{
     engine::{About, undo::Begun},
     inspect::{
         Checked, ClockUse, Code, Finding, Observed, Remedy, Severity,
-        transition::{Purpose, Record, Rotation, Round, Work},
+        transition::{Purpose, Record, Round, Work},
     },
     steps::{
         Ctx,
@@ -22,26 +28,6 @@ use crate::{
         transition::Transition,
     },
 };
-
-/// A value of `--round`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub enum RoundChoice {
-    /// Trust the new keys in addition to the old ones
-    Trust,
-    /// Sign all certificates and tokens with the new keys
-    Switch,
-    /// Stop trusting the old keys
-    Drop,
-    /// Roll back the most recent round
-    Back,
-}
-
-/// What the operator decides for the workloads that banister leaves alone.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum WorkloadChoice {
-    Restart,
-    AcceptOldCa,
-}
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Rotate {
@@ -78,49 +64,6 @@ fn blocks(finding: &Finding, record: &Record) -> bool {
 impl Rotate {
     pub fn one(round: RoundChoice) -> Self {
         Self { round: Some(round), ..Self::default() }
-    }
-
-    /// Adds a choice for the workloads that the operator has typed. The restarts are asked for first.
-    pub(super) fn choose(&self, choice: WorkloadChoice, text: &str) -> Result<Next, String> {
-        let names = text.split(',').map(str::trim).filter(|name| !name.is_empty());
-        let mut rotate = self.clone();
-        match choice {
-            WorkloadChoice::Restart => {
-                rotate.options.restart = names.map(str::parse).collect::<Result<_, _>>()?;
-                Ok(rotate.ask(WorkloadChoice::AcceptOldCa))
-            }
-            WorkloadChoice::AcceptOldCa => {
-                rotate.options.accept_old_ca = names.map(str::parse).collect::<Result<_, _>>()?;
-                Ok(Next::plan(rotate))
-            }
-        }
-    }
-
-    fn ask(self, choice: WorkloadChoice) -> Next {
-        Next::Ask { form: Form::Workloads { rotate: Box::new(self), choice }, proposal: String::new() }
-    }
-
-    /// The round with which the command ends. `None` for `back`, which always runs one.
-    fn last_round(&self) -> Option<Round> {
-        match self.round {
-            Some(RoundChoice::Trust) => Some(Round::Trust),
-            Some(RoundChoice::Switch) => Some(Round::Switch),
-            Some(RoundChoice::Drop) | None => Some(Round::Drop),
-            Some(RoundChoice::Back) => None,
-        }
-    }
-
-    /// The round that follows in the recorded rotation. `None` if the requested one cannot.
-    fn next_round(&self, rotation: &Rotation, is_unfinished: bool) -> Option<Round> {
-        let current = rotation.round;
-        let next =
-            if is_unfinished { current } else { current.next().filter(|_| current.trusts_both()).unwrap_or(current) };
-        match self.last_round() {
-            None if is_unfinished && rotation.is_backward => Some(current),
-            None => current.previous(),
-            Some(_) if self.round.is_none() => Some(next),
-            Some(wanted) => (wanted == current || wanted == next).then_some(wanted),
-        }
     }
 
     async fn plan(&self, cx: &Ctx, record: &Record) -> Result<Transition, ActionError> {
@@ -183,50 +126,6 @@ impl Rotate {
         }
         transition
     }
-
-    fn ways(record: &Record) -> Vec<Way> {
-        let way = |title, note: &str, rotate: Self| Way { title, note: note.into(), next: Next::plan(rotate) };
-        let back = way(trs!("Go back one round"), "", Self::one(RoundChoice::Back));
-        let Some(rotation) = record.open_rotation() else {
-            let only = |purpose| Self {
-                options: Options { only: [purpose].into(), ..Options::default() },
-                ..Self::one(RoundChoice::Trust)
-            };
-            let first = trs!("round 1 of 3");
-            return vec![
-                way(trs!("All keys, round by round"), first, Self::one(RoundChoice::Trust)),
-                way(trs!("All keys, without a pause"), trs!("old kubeconfigs stop working"), Self::default()),
-                way(trs!("Only the Kubernetes CA"), first, only(Purpose::Kubernetes)),
-                way(trs!("Only the front proxy CA"), first, only(Purpose::FrontProxy)),
-                way(trs!("Only the etcd CA"), first, only(Purpose::Etcd)),
-                way(trs!("Only the service account key"), first, only(Purpose::ServiceAccount)),
-            ];
-        };
-        let is_unfinished = record.pending.contains_key(&Work::Rotation);
-        let forward = match Self::default().next_round(rotation, is_unfinished) {
-            _ if is_unfinished && rotation.is_backward => return vec![back],
-            Some(Round::Trust) => {
-                way(trs!("Round 1: trust"), trs!("trusts the new keys, too"), Self::one(RoundChoice::Trust))
-            }
-            Some(Round::Switch) => {
-                way(trs!("Round 2: switch"), trs!("signs with the new keys"), Self::one(RoundChoice::Switch))
-            }
-            _ if rotation.purposes().contains(&Purpose::Kubernetes) => {
-                way(trs!("Round 3: drop"), trs!("old kubeconfigs stop working"), Self::one(RoundChoice::Drop))
-            }
-            _ => way(trs!("Round 3: drop"), trs!("ends the trust in the old keys"), Self::one(RoundChoice::Drop)),
-        };
-        if is_unfinished {
-            return vec![forward, back];
-        }
-        let round = if rotation.round == Round::Trust { RoundChoice::Switch } else { RoundChoice::Drop };
-        let with_choices = Way {
-            title: trs!("Choose workloads, then continue"),
-            note: trs!("to restart, or to leave as they are").into(),
-            next: Self::one(round).ask(WorkloadChoice::Restart),
-        };
-        vec![forward, back, with_choices]
-    }
 }
 
 fn planned(transition: &Transition) -> Option<Round> {
@@ -252,15 +151,7 @@ impl Procedure for Rotate {
     }
 
     fn offer(&self, now: &Situation) -> Offer {
-        let record = now.observed.transitions();
-        let next = Next::AskWay(Self::ways(&record));
-        let verdict =
-            match (now.observed.findings.iter().find(|finding| blocks(finding, &record)), record.open_rotation()) {
-                (Some(finding), _) => Verdict::Blocked(Box::new(finding.clone())),
-                (None, Some(_)) => Verdict::Recommended { note: tr!("a rotation is in progress"), next },
-                (None, None) => Verdict::Possible { note: tr!("new keys, for example after a leak"), next },
-            };
-        Offer { title: self.profile().title, verdict }
+        Offer { title: self.profile().title, verdict: menu::verdict(now) }
     }
 
     fn undo_blockers<'a>(&'a self, cx: &'a Ctx, _: &'a [Begun]) -> BoxFuture<'a, Vec<Finding>> {
