@@ -17,7 +17,7 @@ const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
 /// Signs a certificate (PEM) with new dates, but only if it is the one with the fingerprint `shown`.
-pub fn sign_again(cert: &[u8], shown: &str, ca: &Signer, lifetime_days: Option<u32>) -> Result<String, String> {
+pub(super) fn sign_again(cert: &[u8], shown: &str, ca: &Signer, lifetime_days: Option<u32>) -> Result<String, String> {
     let old = CertInfo::from_pem(cert).map_err(|e| e.to_string())?;
     if old.fingerprint != shown {
         return Err(tr!("the certificate has changed since the plan was made; run again"));

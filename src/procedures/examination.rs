@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::{Goal, Steps};
 use crate::{
     cluster::{BackupName, HostName},
+    engine::{Forecast, LaterStage, questions::sketch},
     guard::Mandate,
     inspect::Finding,
     steps::Ctx,
@@ -24,12 +25,54 @@ pub struct Examination {
     pub must_be_off: Vec<HostName>,
     /// The procedure that follows a successful run, after a new preflight check.
     pub(super) then: Option<Goal>,
+    /// All stages that are expected to follow, if the procedure knows more about them than the title of `then`.
+    pub(super) later: Vec<Later>,
+    /// See [`Forecast::pause`].
+    pub(super) pause: Option<String>,
     /// Whether the delegate prepares a restore. Like the restore, it then cannot require a majority for the cluster lock.
     pub(super) precedes_restore: bool,
     /// The summary of a last round, which only verifies what earlier rounds have changed.
     pub(super) conclusion: Option<String>,
     /// The procedure that runs on behalf of the examined one, with its own run log and undo.
     pub(super) delegate: Option<Goal>,
+}
+
+/// A stage that is expected to follow.
+#[derive(Clone)]
+pub(super) struct Later {
+    pub title: String,
+    /// A stand-in that lists the same steps as the real decision will. Those steps never run.
+    pub stand_in: Option<Arc<dyn Decision>>,
+}
+
+impl Later {
+    pub fn titled(title: impl Into<String>) -> Self {
+        Self { title: title.into(), stand_in: None }
+    }
+}
+
+impl Examination {
+    pub(super) fn later_stages(&self) -> Vec<Later> {
+        if !self.later.is_empty() {
+            return self.later.clone();
+        }
+        let goals = std::iter::successors(self.then.as_ref(), |goal| match goal {
+            Goal::Refresh(refresh) => refresh.then.as_deref(),
+            _ => None,
+        });
+        goals.map(|goal| Later::titled(goal.title())).collect()
+    }
+
+    pub(super) fn forecast(&self, cx: &Arc<Ctx>) -> Forecast {
+        let stage = |Later { title, stand_in }| {
+            let mut steps = Steps::new(cx, Vec::new());
+            if let Some(decision) = stand_in {
+                decision.steps(cx, &mut steps);
+            }
+            LaterStage { title, steps: sketch(&steps.list) }
+        };
+        Forecast { stages: self.later_stages().into_iter().map(stage).collect(), pause: self.pause.clone() }
+    }
 }
 
 /// A procedure's own type for what it has decided, from which its steps follow.

@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 
 use super::{
     Defrag, Examination, Goal, Masters, Procedure, Profile, Renew, Restore, Steps, Urgency, Workplace,
-    examination::Decision,
+    examination::{Decision, Later},
     history::{History, Runs},
     offer::{Next, Offer, Situation, Verdict},
 };
@@ -213,6 +213,7 @@ impl Repair {
         };
         let mut next = Self { may_settle: true, pending: None, inherited: Some(inherited), ..self.clone() };
         checked.assume_etcd_access(&remote);
+        let mut remaining = agenda.0.as_slice();
         let mut examination = match (&self.pending, agenda.0.first()) {
             (Some(goal), _) => delegate((**goal).clone(), checked, workplace).await,
             _ if self.may_settle && left.iter().any(may_pass) && agenda.needs_settled_cluster(checked) => {
@@ -221,6 +222,7 @@ impl Repair {
                 Round::Wait { is_impatient: !self.tried.iter().any(|one| matches!(one, Attempt::Restart(..))) }.into()
             }
             (_, Some(stage)) => {
+                remaining = &agenda.0[1..];
                 next.tried.extend(stage.attempts());
                 // A renewal without etcd leaves restarts for a second one.
                 next.tried.retain(|attempt| !matches!((stage, attempt), (Stage::Restore, Attempt::Renew)));
@@ -255,8 +257,11 @@ impl Repair {
             }
         }
         examination.unsolved = agenda.unsolved(&checked.observed, &left);
+        let mut later = examination.later_stages();
+        later.extend(remaining.iter().map(|stage| Later::titled(stage.title())));
+        later.push(Later::titled(trs!("check that the cluster works")));
         next.pending = examination.then.take().map(Box::new);
-        Examination { then: Some(next.into()), ..examination }
+        Examination { then: Some(next.into()), later, ..examination }
     }
 
     async fn begin(&self, stage: Stage, checked: &mut Checked, workplace: &Workplace) -> Examination {

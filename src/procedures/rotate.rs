@@ -144,9 +144,10 @@ impl Procedure for Rotate {
                 return Examination::default();
             };
             let transition = self.plan(&cx, &record).await.map(|transition| self.with_warning(transition));
-            let round = transition.as_ref().ok().and_then(planned).filter(|round| Some(*round) < self.last_round());
-            let then = round.map(|round| Self { done: [&self.done[..], &[round]].concat(), ..self.clone() }.into());
-            Examination { then, ..examined(checked, transition, |transition| transition) }
+            let rotation = transition.as_ref().ok().and_then(|transition| transition.record.rotation.as_ref());
+            let Examination { then, later, pause, .. } =
+                rotation.map(|rotation| self.sequel(&cx, rotation)).unwrap_or_default();
+            Examination { then, later, pause, ..examined(checked, transition, |transition| transition) }
         })
     }
 

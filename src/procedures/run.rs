@@ -16,7 +16,7 @@ use crate::{
     actions::{Lease, lock::Claim},
     cluster::HostName,
     engine::{
-        Advisor, Engine, Event, Operator, Phase, PhasedStep, Prospect, Rehearsal, RunLog, phase::up_to, rehearse,
+        Advisor, Engine, Event, Forecast, Operator, Phase, PhasedStep, Prospect, Rehearsal, RunLog, phase::up_to, rehearse,
         run_log::Record, undo::Begun,
     },
     guard::{Guard, Identity, Ledger, Mandate},
@@ -69,6 +69,7 @@ pub struct Prepared {
     pub must_be_off: Vec<HostName>,
     /// The procedure that follows a successful run, after a new preflight check.
     pub then: Option<Goal>,
+    pub forecast: Forecast,
     /// See [`Engine::conclusion`].
     pub conclusion: Option<String>,
     goal: Goal,
@@ -137,6 +138,7 @@ pub async fn prepare(
     let lacks_copies = procedure.is_undo() && history.is_pruned(&cx.backup_name);
     let must_be_off = examination.must_be_off.clone();
     let then = examination.then.clone().filter(|_| task.stop_after.is_none());
+    let forecast = if task.stop_after.is_none() { examination.forecast(&cx) } else { Forecast::default() };
     let advisor = super::inventory::advisor(task, &cx, &steps);
     let lock_hosts = if examination.precedes_restore { &task.goal } else { procedure }.lock_hosts(&cx);
     Ok(Prepared {
@@ -144,6 +146,7 @@ pub async fn prepare(
         steps,
         must_be_off,
         then,
+        forecast,
         conclusion: examination.conclusion.clone(),
         goal: procedure.clone(),
         lock_hosts,
@@ -163,7 +166,10 @@ pub async fn prepare(
 /// Whether a run deletes outdated copies at its end. One that repairs the cluster does not, because they may still be needed.
 fn prunes(task: &Task, examination: &Examination) -> bool {
     let is_recovery = matches!(task.goal, Goal::Repair(_) | Goal::Restore(_) | Goal::Rebuild(_) | Goal::Refresh(_));
+    // The plan of the first round has announced all steps of a rotation, so a later round adds none.
+    let is_later_round = matches!(&task.goal, Goal::Rotate(rotate) if !rotate.done.is_empty());
     task.goal.profile().nature == Nature::Change
+        && !is_later_round
         && task.stop_after.is_none()
         && !is_recovery
         && !examination.precedes_restore
@@ -196,6 +202,11 @@ fn list_steps(
 }
 
 impl Prepared {
+    /// The number of steps in the later stages, as far as they are known.
+    pub fn later_steps(&self) -> usize {
+        self.forecast.steps()
+    }
+
     /// Everything that blocks the run before its first change.
     pub async fn blockers(&self) -> Vec<Finding> {
         let mut blockers = crate::engine::blockers_at_start(&self.steps).await;

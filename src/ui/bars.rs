@@ -79,8 +79,9 @@ fn describe(model: &Model, width: usize) -> (String, Line<'static>) {
         Stage::Plan => tr!("PLAN").into(),
         Stage::Result => Line::default(),
         Stage::Run => {
-            let step = tr!("step {number} of {all}", number = run.current + 1, all = run.steps.len());
-            let [done, rest] = bar(run.current as u64, run.steps.len() as u64, (width / 4).saturating_sub(11).min(24));
+            let (at, all) = (run.earlier().steps + run.current, run.all_steps());
+            let step = tr!("step {number} of {all}", number = at + 1, all);
+            let [done, rest] = bar(at as u64, all as u64, (width / 4).saturating_sub(11).min(24));
             vec![span(step + " ", Tone::Plain), done, rest].into()
         }
     };
@@ -93,12 +94,13 @@ fn outlook(model: &Model, room: usize) -> String {
     let is_open = |step: &&StepRow| !matches!(step.state, StepState::Verifying | StepState::Skipped);
     let running = run.steps.iter().filter(|step| step.state == StepState::Running);
     let spent: Duration = running.map(|step| model.age(step.since).min(run.estimate([step]))).sum();
-    let left = match run.estimate(run.steps.iter().filter(is_open)).saturating_sub(spent).as_secs() {
+    let open = run.estimate(run.steps.iter().filter(is_open)) + run.later_estimate();
+    let left = match open.saturating_sub(spent).as_secs() {
         0..50 => tr!("under 1 min left"),
         seconds => tr!("{minutes} min left", minutes = (seconds + 30) / 60),
     };
-    let number = run.asking.as_ref().and_then(|_| run.steps.get(run.current)?.question).map(|all| all.at(run.pace));
-    let all = run.questions();
+    let number = run.asking.as_ref().and_then(|_| run.prompt_of(run.steps.get(run.current)?));
+    let all = run.earlier().prompts + run.remaining_prompts();
     let counts = number
         .into_iter()
         .flat_map(|number| [tr!("prompt {number} of {all}", number, all), format!("#{number}/{all}")]);

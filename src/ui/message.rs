@@ -10,7 +10,7 @@ use secrecy::{ExposeSecret, SecretString};
 
 use crate::{
     cluster::{Cluster, HostName},
-    engine::{Event, Pace, StepId, confirm::Choice, plan::FileDiff, questions::Foreseen},
+    engine::{Event, Forecast, Pace, StepId, Tally, confirm::Choice, plan::FileDiff, questions::Foreseen},
     inspect::{Finding, HostObserved, NodesLook, Observed, Severity},
     practice::shell::{Completion, Document, Exchange},
     procedures::{Goal, history::Summary, offer::Intent},
@@ -105,6 +105,9 @@ pub struct Outline {
     /// With the severity that they have for this action.
     pub findings: Vec<Finding>,
     pub steps: Vec<Foreseen>,
+    /// The stages of the same command that have run, and those that follow.
+    pub earlier: Tally,
+    pub later: Forecast,
     pub file: Option<FileDiff>,
     /// Otherwise, the steps have not read the hosts yet, and another outline follows.
     pub is_complete: bool,

@@ -17,6 +17,7 @@ pub mod comparison;
 mod details;
 mod draw;
 mod drill;
+mod forecast;
 mod frame;
 mod frame_rate;
 mod hosts;

@@ -5,12 +5,13 @@ use std::time::Duration;
 use super::{
     brief,
     browser::{Audience, Entry, Work, entries, purpose},
-    details,
+    details, forecast,
     steps::StepRow,
 };
 use crate::{
     cluster::{Cluster, Node},
     engine::{
+        Forecast, LaterStage,
         event::StepState,
         markdown::{block, diff_block, text},
         questions::Foreseen,
@@ -20,10 +21,10 @@ use crate::{
 };
 
 /// Every text that can come from a host passes through [`text`] or a fenced block.
-pub fn markdown(title: &str, cluster: &Cluster, findings: &[Finding], steps: &[Foreseen]) -> String {
+pub fn markdown(title: &str, cluster: &Cluster, findings: &[Finding], steps: &[Foreseen], later: &Forecast) -> String {
     let rows: Vec<_> = steps.iter().cloned().map(StepRow::new).collect();
     let open: Vec<_> = rows.iter().filter(|step| !step.is_done()).collect();
-    let mut parts = vec![format!("# {}: {}", text(&cluster.name), text(title)), overview(cluster, &open)];
+    let mut parts = vec![format!("# {}: {}", text(&cluster.name), text(title)), overview(cluster, &open, later)];
     let described = |severity| findings.iter().filter(move |finding| finding.severity == severity).map(describe);
     add_list(trs!("Blockers: this plan cannot run yet"), described(Severity::Block), &mut parts);
     let warnings = brief::warnings(&open).into_iter().chain(described(Severity::Warn));
@@ -33,19 +34,39 @@ pub fn markdown(title: &str, cluster: &Cluster, findings: &[Finding], steps: &[F
         parts.push(format!("## {}", phase[0].first().info.phase.title()));
         parts.extend(phase.iter().map(section));
     }
+    if !later.stages.is_empty() {
+        parts.push(format!("## {}", forecast::heading()));
+        let mut number = rows.len();
+        for stage in &later.stages {
+            parts.push(later_stage(stage, number));
+            number += stage.steps.len();
+        }
+    }
     parts.join("\n\n") + "\n"
 }
 
-fn overview(cluster: &Cluster, open: &[&StepRow]) -> String {
-    if open.is_empty() {
+/// The numbers of its steps continue after the `earlier` ones.
+fn later_stage(stage: &LaterStage, earlier: usize) -> String {
+    let heading = format!("### {}\n", text(&forecast::describe(stage, None)));
+    let steps = (earlier + 1..).zip(&stage.steps).map(|(number, step)| {
+        let (risk, _) = details::describe_risk(step.info.risk, true);
+        format!("\n{number}. {} · **{risk}**", text(&step.info.title))
+    });
+    std::iter::once(heading).chain(steps).collect::<String>().trim_end().into()
+}
+
+fn overview(cluster: &Cluster, open: &[&StepRow], later: &Forecast) -> String {
+    if open.is_empty() && later.stages.is_empty() {
         return trs!("The plan has no steps.").into();
     }
+    let count = open.len() + later.steps();
+    let time = open.iter().map(|step| step.usual()).sum::<Duration>() + later.expected();
     let mut lines = vec![
         tr!(
             "banister {version} made this plan from the live cluster, and changed nothing. It has {steps}, and takes about {time}.",
             version = env!("CARGO_PKG_VERSION"),
-            steps = tr!("{n} step" | "{n} steps" % open.len()),
-            time = lang::age(open.iter().map(|step| step.usual()).sum::<Duration>().as_secs())
+            steps = tr!("{n} step" | "{n} steps" % count),
+            time = lang::age(time.as_secs())
         ),
         tr!("The commands are the manual equivalent of each step. banister also keeps rollback copies, and \
              waits for each change to take effect."),
@@ -53,6 +74,9 @@ fn overview(cluster: &Cluster, open: &[&StepRow]) -> String {
              reverse order."),
         String::new(),
     ];
+    if !later.has_all_steps() {
+        lines.insert(1, tr!("These figures do not include the later stages, which are listed at the end."));
+    }
     let (masters, etcd) = (&cluster.masters, &cluster.etcd_hosts);
     for (label, nodes) in [
         (trs!("Existing hosts"), [&masters.keep, &etcd.keep]),

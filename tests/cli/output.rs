@@ -78,6 +78,18 @@ fn a_repair_ends_with_its_result_and_what_to_do_next() {
     let out = exits(&Home::new(), "repair practice:lost-quorum --no-tui --auto-approve all", 0).out;
     assert_has(&out, &["the repair is complete", "[next] completed stages of this repair"]);
     assert!(!out.contains("nothing to do"), "{out}");
+    assert_has(&out, &["[run] later, after a new check: check that the cluster works", "of them in earlier stages"]);
+    assert!(out.ends_with("[run] exit code 0\n") && out.matches("[run] exit code").count() == 1, "{out}");
+    assert_eq!(out.matches("[run] done").count(), 1, "{out}");
+    let number = |line: &str| line.split_once(": running ")?.1.split_once('/')?.0.parse::<usize>().ok();
+    assert!(out.lines().filter_map(number).is_sorted_by(|a, b| a < b), "{out}");
+}
+
+#[test]
+#[ignore = "gate"]
+fn the_runbook_of_a_rotation_covers_all_rounds() {
+    let out = exits(&Home::new(), "ca rotate practice:leaked-key --dry-run -o markdown", 0).out;
+    assert_has(&out, &["It has 22 steps", "### Round 2: switch to the new keys", "\n22. "]);
 }
 
 #[test]

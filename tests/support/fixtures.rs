@@ -10,7 +10,7 @@ use banister::{
         Role, SshSettings, Voters,
     },
     engine::{
-        Event, Pace, PlanView, PromptNumber, Risk, StepId,
+        Event, Forecast, Pace, PlanView, PromptNumber, Risk, StepId, Tally,
         confirm::{ConfirmRequest, Failure},
         event::{Outcome, StepInfo, StepState},
         plan::{CertChange, FileDiff, QuorumChange, UndoCard},
@@ -436,7 +436,15 @@ pub fn outline(blocked: bool) -> Outline {
     };
     let steps =
         steps().into_iter().zip([1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 0]).filter(|_| !blocked).enumerate().map(step).collect();
-    Outline { cluster: Arc::new(cluster()), findings: observed(blocked).findings, steps, file: None, is_complete: true }
+    Outline {
+        cluster: Arc::new(cluster()),
+        findings: observed(blocked).findings,
+        steps,
+        earlier: Tally::default(),
+        later: Forecast::default(),
+        file: None,
+        is_complete: true,
+    }
 }
 
 /// A join that did not start.

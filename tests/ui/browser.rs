@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use banister::{
     engine::{
-        Risk,
+        Forecast, Risk,
         plan::FileDiff,
         questions::{Ahead, Foreseen, foresee},
     },
@@ -35,7 +35,7 @@ async fn three_to_five_masters_can_be_reviewed_on_the_screen_and_in_at_most_600_
     let (prepared, steps) = desk.steps().await;
     let cx = &prepared.cx;
     let steps = foresee(&steps, &|_| ()).await;
-    let text = runbook::markdown("Add masters", &cx.cluster, &cx.observed.findings, &steps);
+    let text = runbook::markdown("Add masters", &cx.cluster, &cx.observed.findings, &steps, &prepared.forecast);
     assert!(text.lines().count() <= 600, "{text}");
     assert_eq!(text.matches("etcdctl member add master04").count(), 1, "{text}");
     assert_eq!(
@@ -67,7 +67,7 @@ fn runbook_with(text: &str, diffs: Vec<FileDiff>) -> String {
     let mut findings = observed(true).findings;
     findings[0].what = text.into();
     findings[0].fix = text.into();
-    runbook::markdown(text, &cluster(), &findings, &steps)
+    runbook::markdown(text, &cluster(), &findings, &steps, &Forecast::default())
 }
 
 fn file(path: &str, before: Option<&str>, after: &str) -> FileDiff {

@@ -14,3 +14,4 @@ mod result;
 mod rows;
 mod screens;
 mod small;
+mod stages;

@@ -93,4 +93,5 @@
 "Snapshot": "快照"
 "# copy {path} from {host}, with this host's name and address": "# 从 {host} 复制 {path}，并改用本主机的名称和地址"
 "{changed} of {steps} steps ran": "共 {steps} 步，已执行 {changed} 步"
+"{why} (earlier stages: {summary})": "{why}（之前的阶段：{summary}）"
 "etcd and the whole API, for about 30 s. Pods keep running": "etcd 和整个 API，约 30 秒。Pod 继续运行"

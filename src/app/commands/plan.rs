@@ -71,7 +71,7 @@ pub async fn print(run: DryRun<'_>, session: &Session, task: &Task, start: Start
         None => rehearsal.as_ref().map_or(Prospect::Completes, |rehearsal| rehearsal.prospect.clone()),
     };
     let Some(prepared) = prepared else {
-        print_runbook(task, &checked, &[], console).await;
+        print_runbook(task, &checked, None, console).await;
         return announce(prospect, blocker, String::new(), console);
     };
     let summary =
@@ -80,7 +80,7 @@ pub async fn print(run: DryRun<'_>, session: &Session, task: &Task, start: Start
         checked.block(blockers.clone());
     }
     let checked = Checked { cluster: prepared.cx.cluster.clone(), ..checked };
-    print_runbook(task, &checked, &prepared.steps, console).await;
+    print_runbook(task, &checked, Some(&prepared), console).await;
     print_notes(&prepared, console);
     console.say(summary.iter().map(|summary| format!("[plan] {summary}")));
     announce(prospect, blocker, summary.unwrap_or_default(), console)
@@ -121,12 +121,13 @@ fn is_markdown(console: &Console) -> bool {
 }
 
 /// Prints nothing unless the format is Markdown.
-async fn print_runbook(task: &Task, checked: &Checked, steps: &[PhasedStep], console: &Console) {
+async fn print_runbook(task: &Task, checked: &Checked, prepared: Option<&Prepared>, console: &Console) {
     if is_markdown(console) {
         let Checked { cluster, observed, .. } = checked;
         let title = task.goal.headline(cluster, &|node| observed.is_part(cluster, node));
-        let steps = foresee(steps, &|_| ()).await;
-        print_lines(runbook::markdown(&title, cluster, &observed.findings, &steps).lines());
+        let later = prepared.map(|prepared| prepared.forecast.clone()).unwrap_or_default();
+        let steps = foresee(prepared.map_or(&[][..], |prepared| &prepared.steps), &|_| ()).await;
+        print_lines(runbook::markdown(&title, cluster, &observed.findings, &steps, &later).lines());
     }
 }
 
@@ -137,11 +138,11 @@ fn print_notes(prepared: &Prepared, console: &Console) {
             host = host.plain()
         )
     });
-    let next = prepared.then.iter().map(|next| {
-        tr!("A second procedure follows, and can only be planned after this one: {title}", title = next.title())
-    });
-    for text in power_off.chain(next) {
+    for text in power_off {
         console.tell(&Record::Note { text: &text }, [format!("[plan] {text}")]);
+    }
+    if !prepared.forecast.stages.is_empty() {
+        console.tell(&Record::forecast(&prepared.forecast), plain::later_stages("[plan]", &prepared.forecast));
     }
 }
 
@@ -160,7 +161,8 @@ async fn print_steps(prepared: &Prepared, rehearsal: Option<&Rehearsal>, console
         console.say(plain::steps(&steps, console.printing.detail));
     }
     let todo = steps.iter().filter(|step| !matches!(step.ahead, Ahead::Done(_))).count();
-    tr!("{todo} of {steps} steps to run; banister plans each one again just before it runs", todo, steps = steps.len())
+    let later = prepared.later_steps();
+    tr!("{todo} of {steps} steps to run; banister plans each one again just before it runs", todo = todo + later, steps = steps.len() + later)
 }
 
 fn record_of(Foreseen { info, ahead, .. }: &Foreseen) -> Record<'_> {

@@ -34,12 +34,13 @@ use crate::{
     app::session::{Hosts, Session},
     cluster::HostName,
     engine::{
-        Confirmed, Ending,
+        Confirmed, Ending, Tally,
         confirm::{Choice, ConfirmRequest, Failure},
         event::{Event, Outcome, StepState},
         plan::FileDiff,
     },
     inspect::Checked,
+    procedures::Goal,
     remote::ssh,
     ui::{Ask, ConnectState, Effect, FrameRate, Model, Msg, Now, Secret, Setup, update, view},
     watch::LogMsg,
@@ -82,6 +83,18 @@ pub(super) struct Replies {
     secrets: VecDeque<oneshot::Sender<Option<SecretString>>>,
 }
 
+/// What connects the stages of one command.
+#[derive(Default)]
+pub(super) struct Stages {
+    /// The procedure whose plan opens after the current run.
+    pub then: Option<Goal>,
+    /// The procedure that continues the finished stages. Any other one begins a new command.
+    pub continuing: Option<Goal>,
+    pub finished: Tally,
+    /// The conclusion of the current run, see [`Engine::conclusion`](crate::engine::Engine::conclusion).
+    pub conclusion: Option<String>,
+}
+
 pub(super) struct Tui<'t> {
     pub taken: &'t mut Taken,
     pub visit: Visit,
@@ -98,8 +111,7 @@ pub(super) struct Tui<'t> {
     pub ready: Option<Box<Ready>>,
     /// The saved edit of the cluster file, until the first step starts.
     pub saved_edit: Option<FileDiff>,
-    /// The procedure whose plan opens after the current run.
-    pub then: Option<crate::procedures::Goal>,
+    pub stages: Stages,
     pub events: Option<UnboundedReceiver<Event>>,
     pub stop: Arc<AtomicBool>,
     pub live: Live,
@@ -148,7 +160,7 @@ impl<'t> Tui<'t> {
             checked: None,
             ready: None,
             saved_edit: None,
-            then: None,
+            stages: Stages::default(),
             events: None,
             stop: Arc::default(),
             live: Live::default(),

@@ -10,6 +10,7 @@ use crate::{
     app::session::{Hosts, Session, Start},
     cluster::{Cluster, Node, Role},
     engine::{
+        Forecast, Tally,
         plan::FileDiff,
         questions::{Foreseen, foresee, sketch},
     },
@@ -44,6 +45,7 @@ pub(super) struct Planner {
     pub hosts: Hosts,
     pub session: Session,
     pub task: Task,
+    pub earlier: Tally,
     /// The change of the cluster file.
     pub file: Option<FileDiff>,
     pub screen: Arc<AtScreen>,
@@ -63,7 +65,8 @@ impl Planner {
         let steps = prepared.as_ref().map_or(&[][..], |prepared| &prepared.steps);
         let progress = |done| self.tell(Msg::Planning(done, steps.len()));
         progress(0);
-        let outline = self.outline(&judged, foresee(steps, &progress).await);
+        let later = prepared.as_ref().map(|prepared| prepared.forecast.clone()).unwrap_or_default();
+        let outline = self.outline(&judged, foresee(steps, &progress).await, later);
         Ok(Ready { hosts: self.hosts, session: self.session, checked, prepared, outline })
     }
 
@@ -73,16 +76,18 @@ impl Planner {
         if judged.observed.blocking().is_empty()
             && let Ok(prepared) = session.prepare(&self.task, &judged).await
         {
-            let outline = self.outline(&judged, sketch(&prepared.steps));
+            let outline = self.outline(&judged, sketch(&prepared.steps), prepared.forecast);
             self.tell(Msg::Outline(Box::new(Outline { is_complete: false, ..outline })));
         }
     }
 
-    fn outline(&self, judged: &Checked, steps: Vec<Foreseen>) -> Outline {
+    fn outline(&self, judged: &Checked, steps: Vec<Foreseen>, later: Forecast) -> Outline {
         Outline {
             cluster: judged.cluster.clone(),
             findings: judged.observed.findings.clone(),
             steps,
+            earlier: self.earlier,
+            later,
             file: self.file.clone(),
             is_complete: true,
         }

@@ -9,7 +9,7 @@ use tokio::{sync::mpsc, task::JoinSet};
 
 use super::{
     Inner,
-    event_loop::Tui,
+    event_loop::{Stages, Tui},
     planner::{Known, Planner, Ready},
 };
 use crate::{
@@ -23,7 +23,7 @@ use crate::{
     cluster::Cluster,
     engine::{Confirmed, Ending, Event, Pace, Risk, StepId, event::Outcome, questions::Ahead},
     inspect::{Checked, Finding, Severity},
-    procedures::{Task, history::Summary, offer::Intent},
+    procedures::{Goal, Task, history::Summary, offer::Intent},
     ui::Msg,
 };
 
@@ -100,20 +100,29 @@ impl Tui<'_> {
         let is_first = self.checked.replace((checked, Instant::now())).is_none();
         if is_first && let Some(task) = &self.visit.task {
             self.tell(Msg::Intend(Intent { goal: task.goal.clone(), edit: self.visit.edit.clone() }));
-        } else if let Some(next) = self.then.take() {
-            self.tell(Msg::Intend(Intent::of(next)));
+        } else if let Some(next) = self.stages.then.take() {
+            self.continue_with(next);
         }
+    }
+
+    /// Opens the plan of the next stage of the same command.
+    fn continue_with(&mut self, next: Goal) {
+        self.stages.continuing = Some(next.clone());
+        self.tell(Msg::Intend(Intent::of(next)));
     }
 
     pub fn plan(&mut self, intent: &Intent) -> Result<(), String> {
         self.ready = None;
+        if self.stages.continuing.as_ref() != Some(&intent.goal) {
+            self.stages = Stages::default();
+        }
         let (Some(open), Some((checked, ended))) = (&self.visit.hosts, self.checked.clone()) else { return Ok(()) };
         if let Some(first) = self.session_for(open).instead(&intent.goal, &checked) {
             // `--stop-after` holds for it, too.
             if let Some(task) = self.visit.task.as_mut().filter(|task| task.goal == intent.goal) {
                 task.goal = first.clone();
             }
-            self.tell(Msg::Intend(Intent::of(first)));
+            self.continue_with(first);
             return Ok(());
         }
         let (hosts, file) = edit::preview(open, &intent.edit)?;
@@ -121,7 +130,7 @@ impl Tui<'_> {
         let task = given.unwrap_or_else(|| Task::whole(intent.goal.clone()));
         let known = Known { checked, ended, session: self.session_for(open) };
         let session = self.session_for(&hosts);
-        let planner = Planner { hosts, session, task, file, screen: self.asker.clone() };
+        let planner = Planner { hosts, session, task, earlier: self.stages.finished, file, screen: self.asker.clone() };
         self.work(async move {
             Some(match Box::pin(planner.plan(known)).await {
                 Ok(ready) => Inner::Planned(Box::new(ready)),
@@ -136,7 +145,8 @@ impl Tui<'_> {
         if let Some(next) = ready.prepared.as_ref().and_then(|prepared| prepared.then.clone())
             && ready.outline.steps.iter().all(|step| matches!(step.ahead, Ahead::Done(_)))
         {
-            return self.tell(Msg::Intend(Intent::of(next)));
+            self.stages.finished.steps += ready.outline.steps.len();
+            return self.continue_with(next);
         }
         self.outcome = match ready.prepared {
             None => Outcome::Refused,
@@ -159,7 +169,8 @@ impl Tui<'_> {
         let checked = ready.checked.clone();
         self.use_hosts(hosts, session);
         self.show(checked);
-        self.then.clone_from(&prepared.then);
+        self.stages.then.clone_from(&prepared.then);
+        self.stages.conclusion.clone_from(&prepared.conclusion);
         let (events, arriving) = mpsc::unbounded_channel();
         self.events = Some(arriving);
         self.stop = Arc::default();
@@ -224,9 +235,15 @@ impl Tui<'_> {
         });
     }
 
-    pub fn finish(&mut self, Ending { outcome, why }: Ending) {
-        self.outcome = outcome;
-        self.then.take_if(|_| outcome != Outcome::Done);
+    pub fn finish(&mut self, ending: Ending) {
+        let stages = &mut self.stages;
+        let Ending { outcome, why } = stages.finished.add(self.model.run.tally(), ending, stages.conclusion.as_deref());
+        let is_followed = outcome == Outcome::Done && stages.then.is_some();
+        if !is_followed {
+            *stages = Stages::default();
+        }
+        // An operator who quits between two stages has stopped the command.
+        self.outcome = if is_followed { Outcome::Stopped } else { outcome };
         self.tell(Msg::Engine(Event::Finished(outcome, why)));
         // The cluster lock is acquired after the first approval, so it can still block the whole run.
         if let Some(file) = self.saved_edit.take().filter(|_| outcome != Outcome::Done)

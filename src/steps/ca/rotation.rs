@@ -139,6 +139,19 @@ pub async fn proceed(cx: &Ctx, mut rotation: Rotation, to: Round, options: &Opti
     finish(draft, rotation, options, turn).await
 }
 
+/// A stand-in for a later round, which has the same steps but no files.
+pub fn stand_in(cx: &Ctx, rotation: &Rotation, round: Round) -> Transition {
+    let mut pending = Pending::default();
+    if round == Round::Switch && rotation.token_keys.is_some() {
+        add_kubelets(cx, &mut pending);
+    }
+    let mut transition = Transition::default();
+    transition.work = Some(Work::Rotation);
+    transition.record.rotation = Some(Rotation { round, ..rotation.clone() });
+    transition.record.pending.insert(Work::Rotation, pending);
+    transition
+}
+
 /// The key with which all masters sign tokens.
 pub(super) fn token_key(draft: &Draft<'_>) -> Result<std::sync::Arc<crate::pki::PrivateKey>> {
     let hosts = draft.cx.observed.needs(&draft.cx.cluster);
@@ -259,7 +272,6 @@ async fn finish(mut draft: Draft<'_>, rotation: Rotation, options: &Options, tur
 
 /// A kubelet requests new tokens for its pods when it starts. Returns whether this round changes the signing key.
 fn add_token_holders(draft: &Draft<'_>, pending: &mut Pending) -> bool {
-    let cx = draft.cx;
     let changes_signer = draft.transition.files.iter().any(|change| {
         let [old, new] = [&change.old, &change.new]
             .map(|file| file.blocks.iter().find(|block| block.key().is_some())?.key_fingerprint());
@@ -272,10 +284,16 @@ fn add_token_holders(draft: &Draft<'_>, pending: &mut Pending) -> bool {
                 .flat_map(|rotation| &rotation.token_keys)
                 .any(|keys| [&keys.old, &keys.new].iter().any(|key| Some(key.fingerprint()) == new))
     });
-    for node in cx.staying_hosts().filter(|node| changes_signer && !cx.cluster.is_etcd_host(node)) {
-        pending.token_holders.add(&node.name, Runner::Component(Program::Kubelet));
+    if changes_signer {
+        add_kubelets(draft.cx, pending);
     }
     !pending.token_holders.due.is_empty()
+}
+
+fn add_kubelets(cx: &Ctx, pending: &mut Pending) {
+    for node in cx.staying_hosts().filter(|node| !cx.cluster.is_etcd_host(node)) {
+        pending.token_holders.add(&node.name, Runner::Component(Program::Kubelet));
+    }
 }
 
 /// Certificates without any rights, with which the verification tests that the apiservers reject their CA.

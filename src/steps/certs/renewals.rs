@@ -7,10 +7,10 @@ use std::{
 
 use futures::{TryStreamExt as _, future::try_join_all};
 
-use super::{due::Due, renew::lifetime_days};
+use super::due::Due;
 use crate::{
-    actions::renew::{renewed, sign_again},
-    change::{Diff, FileChange, NewCert, Rollout},
+    actions::renew::renewed,
+    change::{Diff, FileChange, NewCert, Rollout, signing::{Lifetime, Like}},
     inspect::{side_by_side, transition::Document},
     pki::{CertInfo, day},
     remote::{locked, short::file},
@@ -46,14 +46,11 @@ impl Renewals {
             }
             let new = match successor {
                 Some(successor) => successor.cert.clone(),
-                None => sign_again(
-                    cert.to_pem().as_bytes(),
-                    &cert.fingerprint,
-                    &signers[&signing.ca],
-                    lifetime_days(cx, cert),
-                )
-                .and_then(|pem| CertInfo::from_pem(pem.as_bytes()).map_err(|why| why.to_string()))
-                .map_err(|why| ActionError::Pki { what: format!("{host}:{}", file.path.display()), why })?,
+                None => {
+                    let request = Like::new(cert, Lifetime::of(&cx.cluster).when_renewed(cert));
+                    let what = format!("{host}:{}", file.path.display());
+                    signers[&signing.ca].sign(request).map_err(|why| ActionError::Pki { what, why: why.to_string() })?.info
+                }
             };
             signed.insert(cert.fingerprint.clone(), new);
         }
@@ -97,7 +94,7 @@ impl Renewals {
 pub(in crate::steps) fn notes(cx: &Ctx, old: &CertInfo, expires: i64, ca_expires: i64) -> Vec<String> {
     let is_cut = (expires >= ca_expires)
         .then(|| tr!("expires early, on {ca_to}, because its CA expires then", ca_to = day(ca_expires)));
-    let is_longer = (lifetime_days(cx, old) != cx.cluster.lifetime_days)
+    let is_longer = (Lifetime::of(&cx.cluster).when_renewed(old) != cx.cluster.lifetime_days)
         .then(|| tr!("the lifetime is longer than before; to change it, set `lifetime_days` in the cluster file"));
     is_cut.into_iter().chain(is_longer).collect()
 }

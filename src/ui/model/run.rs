@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use crate::{
     cluster::Voters,
     engine::{
-        Pace, StepId,
+        Forecast, Pace, StepId, Tally,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
     },
@@ -13,6 +13,9 @@ use crate::{
     procedures::{Tally, offer::Intent},
     ui::{brief::Brief, browser::Browser, message::Outline, steps::StepRow},
 };
+
+/// What follows a run that has no plan yet.
+static NOTHING_LATER: Forecast = Forecast { stages: Vec::new(), pause: None };
 
 /// How much work at the usual speed an estimate counts besides the measured steps, so that one short step cannot distort it.
 const ASSUMED: Duration = Duration::from_secs(10);
@@ -89,6 +92,36 @@ impl Run {
         self.steps.iter().filter_map(|row| row.question).map(|number| number.at(self.pace)).max().unwrap_or(0)
     }
 
+    /// The counts of the stages of this command that have run before.
+    pub fn earlier(&self) -> Tally {
+        self.outline.as_ref().map(|outline| outline.earlier).unwrap_or_default()
+    }
+
+    pub fn later(&self) -> &Forecast {
+        self.outline.as_ref().map_or(&NOTHING_LATER, |outline| &outline.later)
+    }
+
+    /// The counts of this stage.
+    pub fn tally(&self) -> Tally {
+        let ran = self.steps.iter().filter_map(StepRow::took).count();
+        Tally { steps: self.steps.len(), ran, prompts: self.questions() }
+    }
+
+    /// The number of steps in all stages.
+    pub fn all_steps(&self) -> usize {
+        self.earlier().steps + self.steps.len() + self.later().steps()
+    }
+
+    /// The number of prompts in this stage and in the later ones.
+    pub fn remaining_prompts(&self) -> usize {
+        self.questions() + self.later().prompts(self.pace)
+    }
+
+    /// The number of a step's prompt, counted from the first stage.
+    pub fn prompt_of(&self, step: &StepRow) -> Option<usize> {
+        step.question.map(|number| self.earlier().prompts + number.at(self.pace))
+    }
+
     /// Indexes of the steps that `y` approves.
     pub fn asked(&self) -> Vec<usize> {
         let Some(request) = &self.asking else { return Vec::new() };
@@ -98,10 +131,18 @@ impl Run {
 
     /// The time that these steps still need, at the speed that the finished steps have shown.
     pub fn estimate<'a>(&self, steps: impl IntoIterator<Item = &'a StepRow>) -> Duration {
+        self.at_measured_speed(steps.into_iter().filter(|step| !step.is_done()).map(StepRow::usual).sum())
+    }
+
+    /// Like [`Self::estimate`], for the later stages.
+    pub fn later_estimate(&self) -> Duration {
+        self.at_measured_speed(self.later().expected())
+    }
+
+    fn at_measured_speed(&self, time: Duration) -> Duration {
         let measured: Duration = self.steps.iter().filter_map(StepRow::took).sum();
         let usual: Duration = self.steps.iter().filter(|step| step.took().is_some()).map(StepRow::usual).sum();
-        let open: Duration = steps.into_iter().filter(|step| !step.is_done()).map(StepRow::usual).sum();
-        open.mul_f64((measured + ASSUMED).div_duration_f64(usual + ASSUMED))
+        time.mul_f64((measured + ASSUMED).div_duration_f64(usual + ASSUMED))
     }
 
     /// The steps, split where the phase changes.

@@ -11,6 +11,7 @@ use crate::{
         brief::{self, distinct},
         details,
         draw::{Lines, Tone, span},
+        forecast,
         message::Outline,
         model::{Model, Run},
         steps::{Diff, StepRow},
@@ -58,6 +59,8 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         {
             sheet.entitle(trs!("✗ BLOCKED: the repair is not complete. Fix this, then press r."), Tone::Bad);
             sheet.body.prose(&progress, Tone::Plain);
+        } else if outline.earlier.ran > 0 {
+            sheet.entitle(trs!("✗ BLOCKED: the earlier stages remain in place. Fix this, then press r."), Tone::Bad);
         } else {
             sheet.entitle(trs!("✗ BLOCKED: nothing was changed. Fix this, then press r."), Tone::Bad);
         }
@@ -82,6 +85,7 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         }
         add_warnings(run, &mut sheet.body);
         add_phases(run, sheet);
+        add_later_stages(run, &mut sheet.body);
         let pace = tr!("{pace}: {meaning}", pace = run.pace.name(), meaning = run.pace.meaning());
         sheet.foot.marked(span("p", Tone::Key), 3, &pace, Tone::Plain);
         add_usage(run, &mut sheet.body);
@@ -146,21 +150,36 @@ fn add_warnings(run: &Run, lines: &mut Lines) {
 }
 
 fn add_phases(run: &Run, sheet: &mut Sheet<'_>) {
-    let steps = match run.done() {
-        0 => tr!("{n} step" | "{n} steps" % run.steps.len()),
-        done => tr!("{open} of {all} steps", open = run.steps.len() - done, all = run.steps.len()),
+    let steps = match (run.earlier().steps + run.done(), run.all_steps()) {
+        (0, all) => tr!("{n} step" | "{n} steps" % all),
+        (done, all) => tr!("{open} of {all} steps", open = all - done, all),
     };
-    let questions = tr!("{n} prompt" | "{n} prompts" % run.questions());
-    let time = time(run, &run.steps);
-    let title = if run.is_planned() {
+    let questions = tr!("{n} prompt" | "{n} prompts" % run.remaining_prompts());
+    let time = text::age((run.estimate(&run.steps) + run.later_estimate()).as_secs().max(1));
+    let title = if !run.is_planned() {
+        tr!("Estimate: {steps}, {questions}, {time}", steps, questions, time)
+    } else if run.later().has_all_steps() {
         tr!("{steps}, {questions}, about {time}", steps, questions, time)
     } else {
-        tr!("Estimate: {steps}, {questions}, {time}", steps, questions, time)
+        tr!("At least {steps}, {questions}, {time}", steps, questions, time)
     };
     sheet.entitle(&title, Tone::Strong);
-    sheet.summary = span(trs!("nothing has changed yet"), Tone::Good);
+    sheet.summary = match run.earlier().ran {
+        0 => span(trs!("nothing has changed yet"), Tone::Good),
+        ran => span(tr!("{n} step has run" | "{n} steps have run" % ran), Tone::Warn),
+    };
     let head = [trs!("phase"), trs!("steps"), trs!("prompt"), trs!("time"), trs!("unavailable")];
     sheet.body.table(head, &run.phases().map(|steps| phase(run, steps)).collect::<Vec<_>>());
+}
+
+fn add_later_stages(run: &Run, lines: &mut Lines) {
+    for (at, stage) in run.later().stages.iter().enumerate() {
+        if at == 0 {
+            lines.blank();
+            lines.prose(forecast::heading(), Tone::Dim);
+        }
+        lines.labelled("•", 2, &forecast::describe(stage, Some(run.pace)), Tone::Plain);
+    }
 }
 
 pub(super) fn time<'a>(run: &Run, steps: impl IntoIterator<Item = &'a StepRow>) -> String {
@@ -169,7 +188,7 @@ pub(super) fn time<'a>(run: &Run, steps: impl IntoIterator<Item = &'a StepRow>) 
 
 fn phase(run: &Run, steps: &[StepRow]) -> ([String; 5], Tone) {
     let open: Vec<_> = steps.iter().filter(|step| !step.is_done()).collect();
-    let questions = match distinct(open.iter().filter_map(|step| step.question).map(|number| number.at(run.pace)))[..] {
+    let questions = match distinct(open.iter().filter_map(|step| run.prompt_of(step)))[..] {
         [] => "-".into(),
         [only] => format!("#{only}"),
         [first, .., last] => format!("#{first}-{last}"),

@@ -12,7 +12,7 @@ use crate::{
     ui::{
         draw::{Lines, Tone, span},
         menu,
-        model::Model,
+        model::{Model, Run},
         steps::StepRow,
         text,
     },
@@ -21,8 +21,10 @@ use crate::{
 /// The text after a bullet lines up with that of [`Lines::fact`].
 const BULLET_COLUMN: usize = 11;
 
-pub fn describe(outcome: Outcome) -> (char, &'static str, Tone) {
+pub fn describe(run: &Run, outcome: Outcome) -> (char, &'static str, Tone) {
     match outcome {
+        Outcome::Done if !run.later().stages.is_empty() => ('▶', trs!("IN PROGRESS"), Tone::Active),
+        Outcome::Done if run.later().pause.is_some() => ('!', trs!("PAUSED"), Tone::Warn),
         Outcome::Done => ('✓', trs!("DONE"), Tone::Good),
         Outcome::Failed => ('✗', trs!("FAILED"), Tone::Bad),
         Outcome::Stopped => ('!', trs!("STOPPED"), Tone::Warn),
@@ -58,9 +60,10 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     let Some((outcome, summary, ended)) = &model.run.end else { return };
     let run = &model.run;
     let conclusion = conclude(model, *outcome);
-    let (sign, word, tone) = describe(*outcome);
+    let (sign, word, tone) = describe(run, *outcome);
     sheet.tone = tone;
-    sheet.entitle(&format!("{sign} {word}: {}", plan::title(run)), tone);
+    let pause = run.later().pause.clone().filter(|_| *outcome == Outcome::Done);
+    sheet.entitle(&format!("{sign} {word}: {}", pause.unwrap_or_else(|| plan::title(run))), tone);
     add_part(trs!("to do"), &conclusion.to_do, Tone::Strong, &mut sheet.body);
     for task in &conclusion.to_do {
         sheet.add_quoted(task);
@@ -167,7 +170,7 @@ pub fn farewell(model: &Model) -> Vec<String> {
         lines.extend(conclude(model, *outcome).task_lines());
     }
     let crash = model.fatal.as_ref().map(|what| tr!("banister crashed: {what}", what));
-    let end = model.run.end.as_ref().map(|(outcome, summary, _)| format!("{}: {summary}", describe(*outcome).1));
+    let end = model.run.end.as_ref().map(|(outcome, summary, _)| format!("{}: {summary}", describe(&model.run, *outcome).1));
     lines.extend(crash.or(end));
     lines.iter().map(|line| clean::line(line)).collect()
 }

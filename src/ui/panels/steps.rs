@@ -97,8 +97,8 @@ pub fn summary(model: &Model) -> Span<'static> {
     span(
         tr!(
             "{done}/{all} done",
-            done = Progress::all(run).iter().map(|phase| phase.done).sum::<usize>(),
-            all = run.steps.len()
+            done = run.earlier().steps + Progress::all(run).iter().map(|phase| phase.done).sum::<usize>(),
+            all = run.all_steps()
         ),
         Tone::Dim,
     )

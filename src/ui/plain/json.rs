@@ -8,10 +8,11 @@ use crate::{
     actions::{ActionProgress, Shown},
     cluster::{Cluster, HostName},
     engine::{
-        self, Event, Outcome, PlanView, Risk, StepId,
+        self, Event, Forecast, LaterStage, Outcome, PlanView, Risk, StepId,
         event::{StepInfo, StepState},
         plan::{QuorumChange, UndoCard},
         run_log::ChangedFile,
+        texts,
     },
     inspect::{
         Observed,
@@ -46,6 +47,9 @@ pub enum Record<'a> {
     },
     Steps {
         steps: Vec<StepJson<'a>>,
+    },
+    Forecast {
+        stages: Vec<StageJson<'a>>,
     },
     Step {
         step: &'a StepId,
@@ -154,6 +158,10 @@ impl<'a> Record<'a> {
         Self::Steps { steps: steps.iter().map(StepJson::of).collect() }
     }
 
+    pub fn forecast(forecast: &'a Forecast) -> Self {
+        Self::Forecast { stages: forecast.stages.iter().map(StageJson::of).collect() }
+    }
+
     pub fn plan(step: &'a StepId, plan: &'a PlanView) -> Self {
         Self::Plan(Box::new(PlanJson {
             step,
@@ -251,6 +259,30 @@ impl<'a> StepJson<'a> {
     fn of(info: &'a StepInfo) -> Self {
         let host = info.id.host.as_ref().map(HostName::as_str);
         Self { step: &info.id, host, phase: info.phase.name, title: &info.title, risk: info.risk }
+    }
+}
+
+#[derive(Debug, Serialize)]
+pub struct StageJson<'a> {
+    title: &'a str,
+    /// `None` if only a new check can tell them.
+    steps: Option<Vec<LaterStepJson<'a>>>,
+}
+
+#[derive(Debug, Serialize)]
+struct LaterStepJson<'a> {
+    #[serde(flatten)]
+    step: StepJson<'a>,
+    expected_seconds: u64,
+}
+
+impl<'a> StageJson<'a> {
+    fn of(stage: &'a LaterStage) -> Self {
+        let steps = stage.steps.iter().map(|step| LaterStepJson {
+            step: StepJson::of(&step.info),
+            expected_seconds: texts::entry(step.info.id.kind).expected_seconds,
+        });
+        Self { title: &stage.title, steps: (!stage.steps.is_empty()).then(|| steps.collect()) }
     }
 }
 

@@ -16,6 +16,6 @@ mod run;
 
 pub use check::{finding, preflight};
 pub use plan::{file_diff, plan, steps};
-pub use run::Plain;
+pub use run::{Plain, later_stages};
 
 pub use super::text::rate;

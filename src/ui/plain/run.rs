@@ -10,12 +10,12 @@ use super::{
 use crate::{
     actions::{ActionProgress, Shown},
     engine::{
-        Event, PlanView, StepId,
+        Event, Forecast, PlanView, StepId,
         confirm::{ConfirmRequest, Failure},
         event::{Outcome, StepInfo, StepState},
     },
     inspect::show::Detail,
-    ui::{text, usage},
+    ui::{forecast, text, usage},
 };
 
 /// Steps and plans from earlier events, which are needed to format later ones.
@@ -27,11 +27,30 @@ pub struct Plain {
     held: Held,
     /// Whether the current step has failed. Its further events are those of its undo.
     has_failed: bool,
+    /// The numbers of steps in the earlier and in the later stages of the command.
+    earlier: usize,
+    later: usize,
+}
+
+/// One line for each later stage, after a prefix such as `[plan]`.
+pub fn later_stages(prefix: &str, later: &Forecast) -> Vec<String> {
+    let stages = later.stages.iter().map(|stage| forecast::describe(stage, None));
+    stages.flat_map(|stage| prefixed(prefix, &tr!("later, after a new check: {stage}", stage))).collect()
 }
 
 impl Plain {
     pub fn new(detail: Detail) -> Self {
         Self { detail, ..Self::default() }
+    }
+
+    /// Counts the steps of this run together with those of the other stages of its command.
+    #[must_use]
+    pub fn between(self, earlier: usize, later: usize) -> Self {
+        Self { earlier, later, ..self }
+    }
+
+    fn total(&self) -> usize {
+        self.earlier + self.steps.len() + self.later
     }
 
     /// The lines to print for an event. In brief, a step has one at its start and one at its end, unless it fails. Every
@@ -77,7 +96,11 @@ impl Plain {
         match event {
             Event::Steps(steps) => {
                 self.steps.clone_from(steps);
-                vec![tr!("[run] {steps}", steps = tr!("{n} step" | "{n} steps" % steps.len()))]
+                let steps = tr!("{n} step" | "{n} steps" % self.total());
+                vec![match self.earlier {
+                    0 => tr!("[run] {steps}", steps),
+                    done => tr!("[run] {steps}, {done} of them in earlier stages", steps, done),
+                }]
             }
             Event::State(id, state) => self.format_state(id, state),
             Event::Preview(id, plan) => {
@@ -168,7 +191,7 @@ impl Plain {
             Some(_) if self.has_failed => tr!("rolling back this step"),
             Some(index) => {
                 let title = &self.steps[index].title;
-                tr!("running {number}/{of}: {title}", number = index + 1, of = self.steps.len(), title)
+                tr!("running {number}/{of}: {title}", number = self.earlier + index + 1, of = self.total(), title)
             }
         }
     }

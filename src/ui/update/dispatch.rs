@@ -95,7 +95,9 @@ fn call_operator(model: &mut Model) {
         _ if !model.asks.is_empty() => Some(tr!("needs input")),
         (Some(request), ..) => Some(tr!("approve? {title}", title = request.title)),
         (_, Some(failure), _) if run.choosing => Some(format!("{} {}", trs!("FAILED"), run.title(&failure.step))),
-        (.., Some((outcome, ..))) if model.stage == Stage::Result => Some(pages::result::describe(*outcome).1.into()),
+        (.., Some((outcome, ..))) if model.stage == Stage::Result => {
+            Some(pages::result::describe(run, *outcome).1.into())
+        }
         _ => None,
     };
     let name = &model.cluster.name;

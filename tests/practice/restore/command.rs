@@ -13,6 +13,12 @@ fn assert_ends(line: &str, code: i32, words: &str) {
         .unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(output.status.code() == Some(code) && text.contains(words), "{}: {text}", output.status);
+    // However many stages have run, there is one exit code, and it is that of the process.
+    if text.contains("[run] run log") {
+        let printed: Vec<_> = text.lines().filter_map(|line| line.strip_prefix("[run] exit code ")).collect();
+        assert_eq!(printed, [code.to_string()], "{text}");
+        assert_eq!(text.matches("[run] done").count(), usize::from(code == 0), "{text}");
+    }
 }
 
 #[test]

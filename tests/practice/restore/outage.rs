@@ -104,6 +104,9 @@ pub struct Told {
     /// The words that the operator had to type.
     pub typed: Vec<String>,
     pub then: Option<Goal>,
+    /// The kinds of the steps of this run, followed by those that it forecasts for the later stages.
+    pub announced: Vec<&'static str>,
+    pub later_steps: usize,
 }
 
 impl Told {
@@ -245,6 +248,8 @@ impl Outage {
                 operations: Vec::new(),
                 typed: Vec::new(),
                 then: None,
+                announced: Vec::new(),
+                later_steps: 0,
             };
         };
         let practice = &self.desk.practice;
@@ -287,7 +292,10 @@ impl Outage {
         }
         lines.extend(notes.failures);
         lines.extend(ending.iter().map(|ending| ending.why.clone()));
+        let later = prepared.forecast.stages.iter().flat_map(|stage| &stage.steps).map(|step| step.info.id.kind);
         Told {
+            announced: prepared.steps.iter().map(|step| step.about().kind).chain(later).collect(),
+            later_steps: prepared.later_steps(),
             outcome: ending.map(|ending| ending.outcome),
             text: lines.join("\n"),
             operations: notes.operations,

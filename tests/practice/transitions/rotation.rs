@@ -7,7 +7,7 @@ use banister::{
     engine::event::Outcome,
     inspect::transition::Purpose,
     practice::{Fault, kube::tokens},
-    procedures::{BackUp, Masters, Rotate, RoundChoice, Undo},
+    procedures::{BackUp, Masters, Rotate, RoundChoice, Task, Undo},
     steps::ca::rotation::Options,
 };
 
@@ -36,6 +36,26 @@ async fn each_round_survives_crashes_and_the_old_credentials_work_until_the_last
     }
     assert_eq!(accepting(&outage, &new_token(&outage)), 3);
     assert_ne!(certs(&outage, "master01", ADMIN).pop().unwrap().key_fingerprint, admin.key_fingerprint);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "gate"]
+async fn a_rotation_announces_the_steps_of_all_its_rounds() {
+    let mut outage = cluster("kubeadm");
+    // The second rotation replaces no token key, and its first round also deletes outdated copies.
+    let options = Options { only: [Purpose::FrontProxy].into(), ..rotate().options };
+    for rotation in [rotate(), Rotate { options, ..Rotate::default() }] {
+        let mut round = Box::pin(outage.run(Task::whole(rotation))).await;
+        let announced = round.announced.clone();
+        let mut listed = Vec::new();
+        loop {
+            listed.extend_from_slice(&round.announced[..round.announced.len() - round.later_steps]);
+            let Some(next) = round.ends(Outcome::Done).then.clone() else { break };
+            round = Box::pin(outage.run(Task::whole(next))).await;
+        }
+        assert_eq!(announced, listed);
+        assert_eq!(listed.iter().filter(|kind| **kind == "change.finish").count(), 3);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,28 +1,32 @@
 //! Prints the events of a run.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::HashSet,
+    time::{Duration, Instant},
+};
 
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::{Console, recap::Recap};
 use crate::{
     actions::ActionProgress,
-    engine::{Event, Risk, confirm::ConfirmRequest},
+    engine::{Event, Risk, confirm::ConfirmRequest, event::StepState},
     ui::plain::{self, Plain, json::Record},
 };
 
 /// Minimum time between two progress lines of a wait or a transfer.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
-/// Prints events as they arrive, but not every progress event of waits and transfers. `approved` is the risk that
-/// `--auto-approve` covers.
+/// Prints events as they arrive, but not every progress event of waits and transfers, and not the ending, because another
+/// stage may follow. `approved` is the risk that `--auto-approve` covers. Also returns the number of steps that ran.
 pub(super) async fn print(
     mut events: UnboundedReceiver<Event>,
     approved: Risk,
+    mut plain: Plain,
     mut recap: Recap,
     console: Console,
-) -> Recap {
-    let mut plain = Plain::new(console.printing.detail);
+) -> (Recap, usize) {
+    let mut ran = HashSet::new();
     let mut action_began = Instant::now();
     let mut last_progress = action_began;
     while let Some(event) = events.recv().await {
@@ -40,10 +44,14 @@ pub(super) async fn print(
             _ => {}
         }
         recap.observe(&event);
-        if !console.has_records() {
-            if let Event::Finished(outcome, _) = &event {
-                console.say(recap.lines(*outcome));
+        match &event {
+            Event::Finished(..) => continue,
+            Event::State(step, StepState::Done(_)) => {
+                ran.insert(step.clone());
             }
+            _ => {}
+        }
+        if !console.has_records() {
             console.say(lines(&mut plain, &event, action_began));
         } else if let Some(record) = Record::of(&event) {
             console.record(&record);
@@ -57,7 +65,7 @@ pub(super) async fn print(
             print_not_approved(request, &console);
         }
     }
-    recap
+    (recap, ran.len())
 }
 
 fn lines(plain: &mut Plain, event: &Event, action_began: Instant) -> Vec<String> {

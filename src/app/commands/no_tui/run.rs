@@ -19,13 +19,13 @@ use crate::{
     },
     cluster::HostName,
     engine::{
-        Confirmed, Ending, Operator, Outcome,
+        Confirmed, Ending, Event, Operator, Outcome, Tally,
         confirm::{Choice, ConfirmRequest, Failure},
     },
     lang::listed,
     procedures::{Prepared, Task},
     remote::script::lock::Lock,
-    ui::plain::json::Record,
+    ui::plain::{self, Plain, json::Record},
 };
 
 /// Whether the same command has already completed another run.
@@ -39,12 +39,24 @@ pub async fn run(hosts: &Hosts, task: &Task, flags: Flags, powered_off: &[String
     let (session, mut checked) = check(hosts, console).await;
     let mut task = session.instead(&task.goal, &checked).map_or_else(|| task.clone(), |goal| Task { goal, ..*task });
     let mut position = Position::First;
+    let mut stages = Stages::default();
     loop {
         let start = start_from(&session, &task, checked, console).await;
-        let then = start.prepared.iter().flatten().find_map(|prepared| prepared.then.clone());
-        let ending = run_one(hosts, &task, start, position, flags, powered_off, console).await;
-        let Some(next) = then.filter(|_| ending.outcome == Outcome::Done) else { return ending };
-        console.say([tr!("[run] next: {title}", title = next.title())]);
+        let prepared = match admit(hosts, start, position, powered_off, console) {
+            Ok(prepared) => prepared,
+            Err(ending) => return stages.abandon(ending, console),
+        };
+        let ending = match stages.run(hosts, &task, &prepared, flags, console).await {
+            Ok(ending) => ending,
+            Err(ending) => return stages.abandon(ending, console),
+        };
+        let Some(next) = prepared.then.clone().filter(|_| ending.outcome == Outcome::Done) else {
+            return stages.conclude(ending, &prepared, console);
+        };
+        // Where the steps are unknown, the next check can lead to a different stage than the forecast names.
+        let known = prepared.forecast.stages.first().filter(|stage| !stage.steps.is_empty());
+        let title = known.map_or(next.title(), |stage| stage.title.as_str());
+        console.say([tr!("[run] next: {title}", title)]);
         task = Task::whole(next);
         position = Position::Later;
         checked = session.check().await;
@@ -122,23 +134,86 @@ pub struct Ran {
 
 /// Runs a task that nothing blocks.
 pub async fn execute(hosts: &Hosts, task: &Task, prepared: &Prepared, flags: Flags, console: &Console) -> Ran {
-    hosts.begin_run(prepared);
-    let operator = ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval };
-    let (events, arriving) = mpsc::unbounded_channel();
-    let stop = console.stop.get_or_init(Arc::default).clone();
-    let mut engine = match prepared.engine(Arc::new(operator), events, stop) {
-        Ok(engine) => engine,
-        Err(e) => return Ran { ending: cannot_start(e, console), has_started: false },
-    };
-    let path = engine.run_log.path().display().to_string();
-    console.tell(&Record::Start { run_log: &path }, [tr!("[run] run log: {path}", path)]);
-    let recap = Recap::new(task.clone(), prepared, hosts.practice());
-    let printer = tokio::spawn(events::print(arriving, flags.approve, recap, console.clone()));
-    let ending = engine.run(&prepared.steps).await;
-    // The printer ends when nothing can send events any more.
-    drop(engine);
-    let has_started = printer.await.ok().is_none_or(|recap| recap.has_started());
-    Ran { ending, has_started }
+    let mut stages = Stages::default();
+    match stages.run(hosts, task, prepared, flags, console).await {
+        Ok(ending) => {
+            let has_started = stages.recap.as_ref().is_none_or(Recap::has_started);
+            Ran { ending: stages.conclude(ending, prepared, console), has_started }
+        }
+        Err(ending) => Ran { ending, has_started: false },
+    }
+}
+
+/// What the stages of a command have done so far. It gives them one count, one result and one exit code.
+#[derive(Default)]
+struct Stages {
+    tally: Tally,
+    recap: Option<Recap>,
+}
+
+impl Stages {
+    /// Runs one stage, and returns an ending that covers the earlier ones too. The error is the ending of a stage that
+    /// could not start.
+    async fn run(
+        &mut self,
+        hosts: &Hosts,
+        task: &Task,
+        prepared: &Prepared,
+        flags: Flags,
+        console: &Console,
+    ) -> Result<Ending, Ending> {
+        hosts.begin_run(prepared);
+        let operator = ByFlags { flags, two_person_approval: hosts.cluster().two_person_approval };
+        let (events, arriving) = mpsc::unbounded_channel();
+        let stop = console.stop.get_or_init(Arc::default).clone();
+        let mut engine = prepared.engine(Arc::new(operator), events, stop).map_err(|e| cannot_start(e, console))?;
+        let path = engine.run_log.path().display().to_string();
+        console.tell(&Record::Start { run_log: &path }, [tr!("[run] run log: {path}", path)]);
+        if !prepared.forecast.stages.is_empty() {
+            console.tell(&Record::forecast(&prepared.forecast), plain::later_stages("[run]", &prepared.forecast));
+        }
+        let plain = Plain::new(console.printing.detail).between(self.tally.steps, prepared.later_steps());
+        let recap = Recap::new(task.clone(), prepared, hosts.practice());
+        let printer = tokio::spawn(events::print(arriving, flags.approve, plain, recap, console.clone()));
+        let ending = engine.run(&prepared.steps).await;
+        // The printer ends when nothing can send events any more.
+        drop(engine);
+        let mut stage = Tally { steps: prepared.steps.len(), ..Tally::default() };
+        if let Ok((recap, ran)) = printer.await {
+            stage.ran = ran;
+            self.recap = Some(match self.recap.take() {
+                Some(earlier) => recap.after(earlier),
+                None => recap,
+            });
+        }
+        Ok(self.tally.add(stage, ending, prepared.conclusion.as_deref()))
+    }
+
+    /// Prints the last lines of a command whose `last` stage has run.
+    fn conclude(&self, ending: Ending, last: &Prepared, console: &Console) -> Ending {
+        let ending = match &last.forecast.pause {
+            Some(state) if ending.outcome == Outcome::Done => {
+                Outcome::Done.because(tr!("{summary}; paused: {state}", summary = ending.why, state))
+            }
+            _ => ending,
+        };
+        self.print_end(&ending, Plain::default().lines(&Event::Finished(ending.outcome, ending.why.clone())), console);
+        ending
+    }
+
+    /// Prints the last lines of a command whose next stage cannot start. The reason has already been printed.
+    fn abandon(mut self, ending: Ending, console: &Console) -> Ending {
+        if self.recap.is_some() {
+            self.print_end(&ending, vec![tr!("[run] exit code {code}", code = ending.outcome.code())], console);
+        }
+        self.tally.add(Tally::default(), ending, None)
+    }
+
+    fn print_end(&self, ending: &Ending, last_lines: Vec<String>, console: &Console) {
+        if !console.has_records() {
+            console.say(self.recap.iter().flat_map(|recap| recap.lines(ending.outcome)).chain(last_lines));
+        }
+    }
 }
 
 /// Answers the engine's questions from the flags.
