@@ -44,5 +44,5 @@ pub(crate) use reconfigure::Rollback;
 pub use remark::Remark;
 pub use run::{Advisor, CompleteAfter, Engine, Mark, Prospect, Rehearsal, rehearse};
 pub use run_log::RunLog;
-pub use stages::{Forecast, LaterStage, Tally};
+pub use stages::{Counts, Forecast, LaterStage};
 pub use step::{About, EtcdNeed, Probe, Risk, SharedStep, Step, StepId};

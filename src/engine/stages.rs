@@ -52,14 +52,14 @@ impl Forecast {
 
 /// The counts of the stages that a command has finished.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Tally {
+pub struct Counts {
     pub steps: usize,
     /// The number of steps that ran. The others were already done.
     pub ran: usize,
     pub prompts: usize,
 }
 
-impl Tally {
+impl Counts {
     /// Adds a stage, and returns its ending with a summary of all stages so far. The `conclusion` is that of the engine.
     pub fn add(&mut self, stage: Self, Ending { outcome, why }: Ending, conclusion: Option<&str>) -> Ending {
         let earlier = *self;

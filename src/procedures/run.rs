@@ -16,8 +16,8 @@ use crate::{
     actions::{Lease, lock::Claim},
     cluster::HostName,
     engine::{
-        Advisor, Engine, Event, Forecast, Operator, Phase, PhasedStep, Prospect, Rehearsal, RunLog, phase::up_to, rehearse,
-        run_log::Record, undo::Begun,
+        Advisor, Engine, Event, Forecast, Operator, Phase, PhasedStep, Prospect, Rehearsal, RunLog, phase::up_to,
+        rehearse, run_log::Record, undo::Begun,
     },
     guard::{Guard, Identity, Ledger, Mandate},
     inspect::{Checked, Finding, Observed, Severity},

@@ -10,7 +10,7 @@ use secrecy::{ExposeSecret, SecretString};
 
 use crate::{
     cluster::{Cluster, HostName},
-    engine::{Event, Forecast, Pace, StepId, Tally, confirm::Choice, plan::FileDiff, questions::Foreseen},
+    engine::{Counts, Event, Forecast, Pace, StepId, confirm::Choice, plan::FileDiff, questions::Foreseen},
     inspect::{Finding, HostObserved, NodesLook, Observed, Severity},
     practice::shell::{Completion, Document, Exchange},
     procedures::{Goal, history::Summary, offer::Intent},
@@ -106,7 +106,7 @@ pub struct Outline {
     pub findings: Vec<Finding>,
     pub steps: Vec<Foreseen>,
     /// The stages of the same command that have run, and those that follow.
-    pub earlier: Tally,
+    pub earlier: Counts,
     pub later: Forecast,
     pub file: Option<FileDiff>,
     /// Otherwise, the steps have not read the hosts yet, and another outline follows.

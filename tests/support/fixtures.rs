@@ -10,7 +10,7 @@ use banister::{
         Role, SshSettings, Voters,
     },
     engine::{
-        Event, Forecast, Pace, PlanView, PromptNumber, Risk, StepId, Tally,
+        Counts, Event, Forecast, Pace, PlanView, PromptNumber, Risk, StepId,
         confirm::{ConfirmRequest, Failure},
         event::{Outcome, StepInfo, StepState},
         plan::{CertChange, FileDiff, QuorumChange, UndoCard},
@@ -440,7 +440,7 @@ pub fn outline(blocked: bool) -> Outline {
         cluster: Arc::new(cluster()),
         findings: observed(blocked).findings,
         steps,
-        earlier: Tally::default(),
+        earlier: Counts::default(),
         later: Forecast::default(),
         file: None,
         is_complete: true,

@@ -1,7 +1,7 @@
 //! A command with several stages has one plan, one count and one result.
 
 use banister::{
-    engine::{Event, Forecast, LaterStage, Outcome, Tally},
+    engine::{Counts, Event, Forecast, LaterStage, Outcome},
     ui::{Msg, Outline},
 };
 
@@ -10,9 +10,9 @@ use crate::{
     ui::screens::at,
 };
 
-const FIRST_STAGE: Tally = Tally { steps: 7, ran: 6, prompts: 5 };
+const FIRST_STAGE: Counts = Counts { steps: 7, ran: 6, prompts: 5 };
 
-fn planned(earlier: Tally, later: Forecast) -> Seat {
+fn planned(earlier: Counts, later: Forecast) -> Seat {
     let mut seat = at("plan");
     seat.send(Msg::Outline(Box::new(Outline { earlier, later, ..outline(false) })));
     seat
@@ -28,7 +28,7 @@ fn done() -> Event {
 
 #[test]
 fn the_first_plan_counts_the_steps_of_the_later_stages() {
-    planned(Tally::default(), one_more_round()).shows("22 steps").shows("Round 3 (11 steps");
+    planned(Counts::default(), one_more_round()).shows("22 steps").shows("Round 3 (11 steps");
 }
 
 #[test]
@@ -40,19 +40,19 @@ fn a_later_stage_continues_the_count() {
 
 #[test]
 fn a_stage_that_another_follows_is_not_done() {
-    let mut seat = planned(Tally::default(), one_more_round());
+    let mut seat = planned(Counts::default(), one_more_round());
     assert!(!seat.types("\r").event(done()).shows("IN PROGRESS").page().contains("DONE"));
 }
 
 #[test]
 fn a_rotation_that_ends_before_its_last_round_is_paused() {
     let later = Forecast { pause: Some("the old keys are still valid".into()), ..Forecast::default() };
-    planned(Tally::default(), later).types("\r").event(done()).shows("PAUSED: the old keys are still valid");
+    planned(Counts::default(), later).types("\r").event(done()).shows("PAUSED: the old keys are still valid");
 }
 
 #[test]
 fn the_summary_covers_all_stages() {
-    let last = Tally { steps: 8, ran: 8, prompts: 7 };
+    let last = Counts { steps: 8, ran: 8, prompts: 7 };
     let summary = |outcome: Outcome, why: &str| {
         let mut tally = FIRST_STAGE;
         tally.add(last, outcome.because(why), None).why

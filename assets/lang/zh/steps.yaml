@@ -897,7 +897,6 @@
 "the change is not marked as finished yet": "变更尚未标记为完成"
 "Use the new admin kubeconfig: {path}": "使用新的管理员 kubeconfig：{path}"
 "The rotation is not finished: the old keys still work until the round `drop` has run. The next round is `{command}`.": "轮换尚未完成：在执行 `drop` 轮次之前，旧密钥仍然有效。下一轮是 `{command}`。"
-"one master at a time, for about 30 s; then the controllers and the scheduler. Pods keep running": "每次一台 master，约 30 秒；随后是控制器和 scheduler。Pod 继续运行"
 "all affected components have restarted": "受影响的组件均已重启"
 "{wait} (at most {seconds} s)": "{wait}（最多 {seconds} 秒）"
 "node {name} still reports its old address": "节点 {name} 仍在上报旧地址"

@@ -162,7 +162,11 @@ async fn print_steps(prepared: &Prepared, rehearsal: Option<&Rehearsal>, console
     }
     let todo = steps.iter().filter(|step| !matches!(step.ahead, Ahead::Done(_))).count();
     let later = prepared.later_steps();
-    tr!("{todo} of {steps} steps to run; banister plans each one again just before it runs", todo = todo + later, steps = steps.len() + later)
+    tr!(
+        "{todo} of {steps} steps to run; banister plans each one again just before it runs",
+        todo = todo + later,
+        steps = steps.len() + later
+    )
 }
 
 fn record_of(Foreseen { info, ahead, .. }: &Foreseen) -> Record<'_> {

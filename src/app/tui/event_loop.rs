@@ -34,7 +34,7 @@ use crate::{
     app::session::{Hosts, Session},
     cluster::HostName,
     engine::{
-        Confirmed, Ending, Tally,
+        Confirmed, Counts, Ending,
         confirm::{Choice, ConfirmRequest, Failure},
         event::{Event, Outcome, StepState},
         plan::FileDiff,
@@ -90,7 +90,7 @@ pub(super) struct Stages {
     pub then: Option<Goal>,
     /// The procedure that continues the finished stages. Any other one begins a new command.
     pub continuing: Option<Goal>,
-    pub finished: Tally,
+    pub finished: Counts,
     /// The conclusion of the current run, see [`Engine::conclusion`](crate::engine::Engine::conclusion).
     pub conclusion: Option<String>,
 }

@@ -10,7 +10,7 @@ use crate::{
     app::session::{Hosts, Session, Start},
     cluster::{Cluster, Node, Role},
     engine::{
-        Forecast, Tally,
+        Counts, Forecast,
         plan::FileDiff,
         questions::{Foreseen, foresee, sketch},
     },
@@ -45,7 +45,7 @@ pub(super) struct Planner {
     pub hosts: Hosts,
     pub session: Session,
     pub task: Task,
-    pub earlier: Tally,
+    pub earlier: Counts,
     /// The change of the cluster file.
     pub file: Option<FileDiff>,
     pub screen: Arc<AtScreen>,

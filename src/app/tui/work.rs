@@ -237,7 +237,7 @@ impl Tui<'_> {
 
     pub fn finish(&mut self, ending: Ending) {
         let stages = &mut self.stages;
-        let Ending { outcome, why } = stages.finished.add(self.model.run.tally(), ending, stages.conclusion.as_deref());
+        let Ending { outcome, why } = stages.finished.add(self.model.counts(), ending, stages.conclusion.as_deref());
         let is_followed = outcome == Outcome::Done && stages.then.is_some();
         if !is_followed {
             *stages = Stages::default();

@@ -6,6 +6,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use super::endpoints::{NONE, SECRET, restart_pods, save};
 use crate::{
     actions::kube::{CERT_ENTRY, NewCert, SetSecret},
+    change::signing::Lifetime,
     cluster::EtcdPair,
     inspect::{HostSeen, SOON_DAYS},
     pki::{BACKDATED, CertInfo, is_signed_by},
@@ -14,7 +15,6 @@ use crate::{
         certs::{
             due::{Signing, signing_for_copy},
             hosts::{DueWithin, now, stat_renewed},
-            renew::lifetime_days,
             renewals,
         },
         etcd::members::pair_sans,
@@ -216,12 +216,12 @@ impl StepOn<Cluster> for UpdateSecret {
                 (held, NewCert::File { host, path: source }, change)
             }
             Found::Due { held, signing } => {
-                let lifetime =
-                    lifetime_days(cx, &held).map_or(held.not_after - held.not_before, |days| i64::from(days) * 86_400);
+                let lifetime_days = Lifetime::of(&cx.cluster).when_renewed(&held);
+                let lifetime = lifetime_days.map_or(held.not_after - held.not_before, |days| i64::from(days) * 86_400);
                 let not_after = signing.ca_expires.min(now() - BACKDATED + lifetime);
                 let notes = renewals::notes(cx, &held, not_after, signing.ca_expires);
                 let change = compare(&host, &path, Some(&held), &CertInfo { not_after, ..held.clone() }, notes);
-                let new = NewCert::Signed { ca: signing.ca, lifetime_days: lifetime_days(cx, &held) };
+                let new = NewCert::Signed { ca: signing.ca, lifetime_days };
                 (held, new, change)
             }
         };

@@ -6,13 +6,14 @@ use futures::future::try_join_all;
 
 use super::{
     hosts::{DueWithin, is_outage, now, stat_renewed},
-    identity::{Identities, Refusal, is_short_lived},
+    identity::{Identities, Refusal},
     lost::Lost,
     self_signed,
     successors::{self, Fresh, Successor},
 };
 use crate::{
     actions::{issue::Ca, renew::renewed},
+    change::signing::is_short_lived,
     inspect::{
         HostSeen, SOON_DAYS,
         authorities::{Authorities, Authority, Trust},

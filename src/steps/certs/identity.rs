@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-pub(super) use crate::change::signing::is_short_lived;
 use crate::{
+    change::signing::is_short_lived,
     cluster::Role,
     inspect::{
         HostSeen,

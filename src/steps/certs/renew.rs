@@ -8,14 +8,12 @@ use super::{
     foreign::Foreign,
     holders::{self, Holding},
     hosts::{DueWithin, is_outage, now, read_hosts},
-    identity::is_short_lived,
     reach::Before,
     readers::startup_files,
     renewals::Renewals,
 };
 use crate::{
     inspect::{HostSeen, side_by_side},
-    pki::CertInfo,
     remote::script::processes::Program,
     steps::{
         prelude::*,
@@ -25,20 +23,12 @@ use crate::{
 
 pub const ABOUT: About = About::new("certs.renew", Risk::Reversible, EtcdNeed::NotNeeded);
 
-/// Days for a certificate that would be due again at once with its old lifetime.
-pub(in crate::steps) const USUAL_LIFETIME: u32 = 365;
-
 pub struct Renew {
     pub due: DueWithin,
     pub foreign: Foreign,
     pub before: Before,
     pub outdated: FirstListings,
     pub renewals: Renewals,
-}
-
-/// `None` keeps the lifetime of the old certificate.
-pub(in crate::steps) fn lifetime_days(cx: &Ctx, cert: &CertInfo) -> Option<u32> {
-    cx.cluster.lifetime_days.or(is_short_lived(cert).then_some(USUAL_LIFETIME))
 }
 
 /// The processes that would have to restart after an undo has restored the old files.

@@ -10,7 +10,10 @@ use futures::{TryStreamExt as _, future::try_join_all};
 use super::due::Due;
 use crate::{
     actions::renew::renewed,
-    change::{Diff, FileChange, NewCert, Rollout, signing::{Lifetime, Like}},
+    change::{
+        Diff, FileChange, NewCert, Rollout,
+        signing::{Lifetime, Like},
+    },
     inspect::{side_by_side, transition::Document},
     pki::{CertInfo, day},
     remote::{locked, short::file},
@@ -49,7 +52,10 @@ impl Renewals {
                 None => {
                     let request = Like::new(cert, Lifetime::of(&cx.cluster).when_renewed(cert));
                     let what = format!("{host}:{}", file.path.display());
-                    signers[&signing.ca].sign(request).map_err(|why| ActionError::Pki { what, why: why.to_string() })?.info
+                    signers[&signing.ca]
+                        .sign(request)
+                        .map_err(|why| ActionError::Pki { what, why: why.to_string() })?
+                        .info
                 }
             };
             signed.insert(cert.fingerprint.clone(), new);

@@ -116,7 +116,10 @@ impl StepOn<Cluster> for Verify {
     async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
         if faults::admin_apis(cx).is_empty() {
             let untested = tr!("the nodes and the objects in the API, because no apiserver was available");
-            return Ok(Verdict { blockers: self.blockers_on_hosts(cx).await?, remarks: vec![Remark::NotTested(untested)] });
+            return Ok(Verdict {
+                blockers: self.blockers_on_hosts(cx).await?,
+                remarks: vec![Remark::NotTested(untested)],
+            });
         }
         let remote = &cx.remote.cached();
         let hosts = read_hosts(cx, remote).await?;

@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use crate::{
     cluster::Voters,
     engine::{
-        Forecast, Pace, StepId, Tally,
+        Counts, Forecast, Pace, StepId,
         confirm::{Choice, ConfirmRequest, Failure},
         event::Outcome,
     },
@@ -93,7 +93,7 @@ impl Run {
     }
 
     /// The counts of the stages of this command that have run before.
-    pub fn earlier(&self) -> Tally {
+    pub fn earlier(&self) -> Counts {
         self.outline.as_ref().map(|outline| outline.earlier).unwrap_or_default()
     }
 
@@ -102,9 +102,9 @@ impl Run {
     }
 
     /// The counts of this stage.
-    pub fn tally(&self) -> Tally {
+    pub fn counts(&self) -> Counts {
         let ran = self.steps.iter().filter_map(StepRow::took).count();
-        Tally { steps: self.steps.len(), ran, prompts: self.questions() }
+        Counts { steps: self.steps.len(), ran, prompts: self.questions() }
     }
 
     /// The number of steps in all stages.

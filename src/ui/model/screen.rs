@@ -18,7 +18,7 @@ use crate::ui::{
 };
 use crate::{
     cluster::{Cluster, HostName, Voters},
-    engine::{Pace, StepId, confirm::Choice},
+    engine::{Counts, Pace, StepId, confirm::Choice},
     inspect::Observed,
     procedures::{history::Summary, offer::Form},
     remote::clean,
@@ -177,6 +177,11 @@ pub struct Model {
 }
 
 impl Model {
+    /// The counts of the current run.
+    pub fn counts(&self) -> Counts {
+        self.run.counts()
+    }
+
     pub fn new(Setup { theme, now, size, practice, notes, pace }: Setup) -> Self {
         Self { theme, practice, now, size, notes, pace, ..Self::default() }
     }

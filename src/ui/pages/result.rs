@@ -47,6 +47,10 @@ fn conclude(model: &Model, outcome: Outcome) -> Conclusion {
         observed: model.observed.as_ref().map(|(observed, _)| &**observed),
         undo,
     });
+    if outcome == Outcome::Done && !run.later().stages.is_empty() {
+        // The procedure's own tasks are due after its last stage.
+        conclusion.to_do = run.tally.step_tasks();
+    }
     if run.outline.as_ref().is_some_and(|outline| outline.file.is_some())
         && run.steps.iter().any(|step| step.approved.is_some())
     {
@@ -170,7 +174,8 @@ pub fn farewell(model: &Model) -> Vec<String> {
         lines.extend(conclude(model, *outcome).task_lines());
     }
     let crash = model.fatal.as_ref().map(|what| tr!("banister crashed: {what}", what));
-    let end = model.run.end.as_ref().map(|(outcome, summary, _)| format!("{}: {summary}", describe(&model.run, *outcome).1));
+    let end =
+        model.run.end.as_ref().map(|(outcome, summary, _)| format!("{}: {summary}", describe(&model.run, *outcome).1));
     lines.extend(crash.or(end));
     lines.iter().map(|line| clean::line(line)).collect()
 }

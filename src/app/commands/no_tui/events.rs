@@ -55,8 +55,6 @@ pub(super) async fn print(
             console.say(lines(&mut plain, &event, action_began));
         } else if let Some(record) = Record::of(&event) {
             console.record(&record);
-        } else if let Event::Finished(outcome, _) = &event {
-            console.record(&Record::Conclusion(&recap.conclusion(*outcome)));
         }
         if let Event::Asking(request) = &event
             && request.risk > approved

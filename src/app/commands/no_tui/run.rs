@@ -19,7 +19,7 @@ use crate::{
     },
     cluster::HostName,
     engine::{
-        Confirmed, Ending, Event, Operator, Outcome, Tally,
+        Confirmed, Counts, Ending, Event, Operator, Outcome,
         confirm::{Choice, ConfirmRequest, Failure},
     },
     lang::listed,
@@ -147,7 +147,7 @@ pub async fn execute(hosts: &Hosts, task: &Task, prepared: &Prepared, flags: Fla
 /// What the stages of a command have done so far. It gives them one count, one result and one exit code.
 #[derive(Default)]
 struct Stages {
-    tally: Tally,
+    counts: Counts,
     recap: Option<Recap>,
 }
 
@@ -172,13 +172,13 @@ impl Stages {
         if !prepared.forecast.stages.is_empty() {
             console.tell(&Record::forecast(&prepared.forecast), plain::later_stages("[run]", &prepared.forecast));
         }
-        let plain = Plain::new(console.printing.detail).between(self.tally.steps, prepared.later_steps());
+        let plain = Plain::new(console.printing.detail).between(self.counts.steps, prepared.later_steps());
         let recap = Recap::new(task.clone(), prepared, hosts.practice());
         let printer = tokio::spawn(events::print(arriving, flags.approve, plain, recap, console.clone()));
         let ending = engine.run(&prepared.steps).await;
         // The printer ends when nothing can send events any more.
         drop(engine);
-        let mut stage = Tally { steps: prepared.steps.len(), ..Tally::default() };
+        let mut stage = Counts { steps: prepared.steps.len(), ..Counts::default() };
         if let Ok((recap, ran)) = printer.await {
             stage.ran = ran;
             self.recap = Some(match self.recap.take() {
@@ -186,7 +186,7 @@ impl Stages {
                 None => recap,
             });
         }
-        Ok(self.tally.add(stage, ending, prepared.conclusion.as_deref()))
+        Ok(self.counts.add(stage, ending, prepared.conclusion.as_deref()))
     }
 
     /// Prints the last lines of a command whose `last` stage has run.
@@ -206,12 +206,14 @@ impl Stages {
         if self.recap.is_some() {
             self.print_end(&ending, vec![tr!("[run] exit code {code}", code = ending.outcome.code())], console);
         }
-        self.tally.add(Tally::default(), ending, None)
+        self.counts.add(Counts::default(), ending, None)
     }
 
     fn print_end(&self, ending: &Ending, last_lines: Vec<String>, console: &Console) {
         if !console.has_records() {
             console.say(self.recap.iter().flat_map(|recap| recap.lines(ending.outcome)).chain(last_lines));
+        } else if let Some(recap) = &self.recap {
+            console.record(&Record::Conclusion(&recap.conclusion(ending.outcome)));
         }
     }
 }
