@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Action, ActionContext, ActionError, ShortCommand, Shown, run::run_op};
 use crate::{
-    change::signing::Like,
+    change::signing::{Like, Signer},
     cluster::HostName,
     guard::Impact,
     pki::{CertInfo, PrivateKey, San, day},
@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-pub use crate::{change::signing::Signer, inspect::authorities::Ca};
+pub use crate::inspect::authorities::Ca;
 
 impl Ca {
     /// Describes the lifetime of a certificate that it signs now. `None` is the lifetime of the certificate's template.

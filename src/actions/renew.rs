@@ -2,9 +2,8 @@
 
 use memchr::memmem;
 
-use super::issue::Signer;
 use crate::{
-    change::signing::Like,
+    change::signing::{Like, Signer},
     formats::{
         kubeconfig::{Kubeconfig, Pem, decode},
         kubeconfig_edit::with_certificate,

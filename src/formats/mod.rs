@@ -39,4 +39,5 @@ pub mod yaml;
 
 pub use error::EditError;
 use error::Result;
+pub use text::only_in;
 use text::{check_size, line_of, url_host};

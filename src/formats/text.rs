@@ -23,3 +23,8 @@ pub(super) fn line_of(text: &str, at: usize) -> usize {
 pub(super) fn url_host(ip: IpAddr) -> String {
     if ip.is_ipv6() { format!("[{ip}]") } else { ip.to_string() }
 }
+
+/// The lines of a text that the other one lacks.
+pub fn only_in(text: &str, other: &str) -> String {
+    text.split_inclusive('\n').filter(|line| !other.lines().any(|known| known.trim_end() == line.trim_end())).collect()
+}

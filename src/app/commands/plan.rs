@@ -9,7 +9,7 @@ use crate::{
         session::{Hosts, Session, Start},
     },
     engine::{
-        Ending, Outcome, PhasedStep, Prospect, Rehearsal,
+        Ending, Outcome, Prospect, Rehearsal,
         questions::{Ahead, Foreseen, foresee},
     },
     inspect::{Checked, Finding, json::FindingJson},

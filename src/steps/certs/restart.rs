@@ -56,8 +56,8 @@ pub struct Pending<C> {
     pairs: Vec<(Daemon, DuePair)>,
     goal: C,
     missing: Vec<String>,
-    /// Problems that the step does not fix.
-    remarks: Vec<String>,
+    /// What it has verified besides its goal, and the problems that it does not fix.
+    remarks: Vec<Remark>,
 }
 
 impl<C: Condition> Pending<C> {
@@ -82,7 +82,7 @@ impl<C: Condition> Pending<C> {
         if !old.is_empty() {
             Probe::Todo(tr!("still running with old certificates: {old}", old = some_of(&old)))
         } else if self.missing.is_empty() {
-            Probe::Done([&[done.to_owned()], &self.remarks[..]].concat().join("; "))
+            Probe::Done(done.to_owned())
         } else {
             Probe::Todo(self.missing.join("; "))
         }
@@ -222,7 +222,7 @@ impl StepOn<Cluster> for RestartNodes {
                 hosts = join(cut_off)
             )
         });
-        let remarks = cut_off.into_iter().chain(holders::remark(&others)).collect();
+        let remarks = cut_off.into_iter().chain(holders::remark(&others)).map(Remark::Task).collect();
         Ok(Pending { remarks, ..Pending::new(cx, restarts, pairs, goal).await? })
     }
 
@@ -235,14 +235,18 @@ impl StepOn<Cluster> for RestartNodes {
         seen.probe(cx, trs!("the API responds, and the nodes are Ready"))
     }
 
+    fn remarks(&self, _: &Ctx, seen: &Self::State) -> Vec<Remark> {
+        seen.remarks.clone()
+    }
+
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {
         self.due.has_any(cx)
     }
 
     async fn preview(&self, cx: &Ctx, _: &Cluster, seen: Self::State, plan: &mut Plan) -> Result<()> {
         seen.plan_restarts(cx, plan).await;
-        for remark in seen.remarks {
-            plan.warn(remark);
+        for remark in &seen.remarks {
+            plan.warn(remark.text());
         }
         if seen.pairs.is_empty() {
             plan.show_no_undo(trs!("not needed: it only restarts components"));
@@ -357,13 +361,17 @@ impl StepOn<Cluster> for RestartRest {
             let reached = self.before.compare(cx).await;
             pending.missing.extend(reached.missing);
             let all_reached = faults::remaining(cx).is_empty().then(|| tr!("each apiserver reaches the kubelets"));
-            pending.remarks.extend(reached.warning.or(all_reached));
+            pending.remarks.extend(reached.warning.map(Remark::Task).or(all_reached.map(Remark::Verified)));
         }
         Ok(pending)
     }
 
     fn probe(&self, cx: &Ctx, _: &Cluster, seen: &Self::State) -> Probe {
         seen.probe(cx, trs!("no restarts are pending, and every etcd and API port serves its current certificate"))
+    }
+
+    fn remarks(&self, _: &Ctx, seen: &Self::State) -> Vec<Remark> {
+        seen.remarks.clone()
     }
 
     fn follows(&self, cx: &Ctx, _: &Self::State) -> bool {

@@ -3,10 +3,11 @@
 
 use futures::TryStreamExt;
 
-use super::endpoint::maps::{Maps, only_in};
+use super::endpoint::maps::Maps;
 use crate::{
     formats::{
         kubeadm_lists::{sans_of, with_endpoint, with_items},
+        only_in,
         roster::Roster,
     },
     inspect::{

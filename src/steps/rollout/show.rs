@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use crate::{
     change::{Diff, FileChange, NewCert},
     engine::plan::FileDiff,
+    formats::only_in,
     pki::{CertInfo, day},
     remote::clean,
-    steps::{certs::hosts::now, kubeadm::endpoint::maps::only_in, prelude::*},
+    steps::{certs::hosts::now, prelude::*},
 };
 
 const DAY: i64 = 86_400;

@@ -13,10 +13,13 @@ use crate::{
         kube::{DeleteObject, KubeUndo, PatchAll, SaveObject, SetData},
     },
     engine::plan::FileDiff,
-    formats::pem::{self, Block},
+    formats::{
+        only_in,
+        pem::{self, Block},
+    },
     inspect::{endpoint::ApiMap, transition::Work},
     remote::kube::{ApiAt, KubeLook, Object, bytes},
-    steps::{certs::hosts::now, kubeadm::endpoint::maps::only_in, prelude::*},
+    steps::{certs::hosts::now, prelude::*},
 };
 
 pub const ABOUT: About = About::new("change.objects", Risk::Disruptive, EtcdNeed::NotNeeded);

@@ -11,6 +11,7 @@ use crate::ui::{
 };
 use crate::{
     cluster::{HostName, Role},
+    engine::Outcome,
     inspect::Observed,
     procedures::offer::Intent,
     remote::clean,
@@ -173,7 +174,12 @@ fn follow(model: &mut Model, apply: impl FnOnce(&mut Model)) {
 
 pub(super) fn plan(model: &mut Model, intent: Intent) {
     model.effects.push(Effect::Plan(intent.clone()));
-    (model.run, model.checking) = (Run { intent, pace: pace::initial(model), ..Run::default() }, false);
+    // The outline will tell whether this is the next stage of the same command.
+    let mut tally = std::mem::take(&mut model.run.tally);
+    if matches!(model.run.end, Some((Outcome::Done, ..))) {
+        tally.end_stage(&model.run.intent.goal, &model.cluster, &intent.goal);
+    }
+    (model.run, model.checking) = (Run { intent, tally, pace: pace::initial(model), ..Run::default() }, false);
     enter(model, Stage::Plan);
 }
 

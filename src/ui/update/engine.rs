@@ -14,6 +14,7 @@ use crate::{
         event::StepState,
     },
     inspect::{Finding, Severity},
+    procedures::Tally,
     ui::{
         brief::Brief,
         message::{Effect, Outline},
@@ -32,6 +33,9 @@ pub fn outline(model: &mut Model, mut outline: Box<Outline>) {
     let news = outline.findings.iter().filter(|finding| finding.severity > Severity::Info && !was_shown(finding));
     model.run.new_findings = if model.run.starts_soon { news.cloned().collect() } else { Vec::new() };
     model.run.steps = outline.steps.drain(..).map(StepRow::new).collect();
+    if outline.earlier.steps == 0 {
+        model.run.tally = Tally::default();
+    }
     model.run.outline = Some(outline);
     model.run.browser.drawn = None;
     if std::mem::take(&mut model.run.starts_soon) {

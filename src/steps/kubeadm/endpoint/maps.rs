@@ -11,6 +11,7 @@ use crate::{
     cluster::ApiEndpoint,
     engine::plan::FileDiff,
     formats::kubeadm_config::{with_cert_san, with_value},
+    formats::only_in,
     inspect::endpoint::{ApiMap, MapSeen},
     remote::kube::{ApiAt, KubeLook},
     steps::prelude::*,
@@ -97,9 +98,4 @@ impl<'a> Maps<'a> {
         }
         text
     }
-}
-
-/// The lines of a text that the other one lacks.
-pub(in crate::steps) fn only_in(text: &str, other: &str) -> String {
-    text.split_inclusive('\n').filter(|line| !other.lines().any(|known| known.trim_end() == line.trim_end())).collect()
 }
