@@ -85,12 +85,18 @@ impl Checked {
         let own = all.iter().find(|listed| {
             live.zip(lineage.as_ref()).is_none_or(|(live, lineage)| lineage.includes(&live.point, listed))
         });
-        let found = match (lineage.and_then(|lineage| lineage.suspicion), own, all.first()) {
+        let mut found = match (lineage.and_then(|lineage| lineage.suspicion), own, all.first()) {
             (Some(why), ..) => Some(broken_history(&self.cluster, why, &all)),
             (None, Some(own), _) => too_old(own, limits, now).or_else(|| outdated(own, &self.observed, now)),
             (None, None, Some(earlier)) => Some(predates_history(earlier, limits, now)),
             (None, None, None) => Some(missing(limits)),
         };
+        let has_quorum =
+            self.observed.etcd.as_ref().is_ok_and(|etcd| etcd.leader().is_some() && etcd.voters().margin() >= 0);
+        if let Some(finding) = found.as_mut().filter(|one| !has_quorum && one.remedy == Some(super::Remedy::BackUp)) {
+            finding.fix =
+                tr!("A backup needs etcd quorum. Once that is back, run `banister backup`, and schedule it daily.");
+        }
         let observed = Arc::make_mut(&mut self.observed);
         observed.backup = own.or(all.first()).cloned();
         observed.findings.retain(|finding| !finding.code.is_of_backup());

@@ -69,7 +69,9 @@ impl Procedure for Rollback {
             None,
             trs!("the API has started on the restored data, so a rollback would lose its writes"),
             "",
-            trs!("continue with `banister restore`; to use other data, specify it with --snapshot"),
+            trs!(
+                "if the restore is unfinished, continue with `banister restore`; to use other data, specify it with --snapshot"
+            ),
         ))
     }
 

@@ -227,7 +227,7 @@ fn no_request_goes_to_an_apiserver_that_restarts() {
             let ran = desk.run_through(&prepared, &prepared.steps, Choice::Stop, Phase::WORKERS).await;
             assert_eq!(ran.outcome, Outcome::Done, "{}", ran.why);
             let log = format!("{:?}", desk.run_log());
-            assert!(log.contains("master01: restart kube-apiserver"), "{log}");
+            assert!(log.contains("master01: restart apiserver"), "{log}");
             client.assert_served();
             let servers = desk.practice.with(|world| balancers::servers(world, (ADDRESS, 6443).into()).unwrap());
             assert_eq!((servers.0.as_str(), servers.1.len()), ("master01", if programs == BOTH { 3 } else { 1 }));

@@ -57,6 +57,7 @@
 "{hours} h old": "{hours} 小时前"
 "{days} days old": "{days} 天前"
 "Run `banister backup`, and schedule it daily with cron or a systemd timer.": "运行 `banister backup`，并用 cron 或定时器每天运行。"
+"A backup needs etcd quorum. Once that is back, run `banister backup`, and schedule it daily.": "备份需要 etcd quorum。quorum 恢复后，运行 `banister backup`，并安排每天运行。"
 "this machine has no backup of the cluster": "本机没有该集群的备份"
 "If all masters are lost, the etcd data and the keys can only be recovered from a backup.": "如果所有 master 都丢失，只能从备份恢复 etcd 数据和密钥。"
 "the newest backup is {age}": "最新的备份创建于 {age}"

@@ -706,7 +706,7 @@
 "is a master, but not in the cluster file; it will be kept": "是 master，但不在集群文件中，将予以保留"
 "is a master, but its scale-out is not complete": "已是 master，但其扩容尚未完成"
 "It may still lack labels and taints, or be missing from load balancers and proxies.": "它可能仍缺少标签和污点，或尚未加入负载均衡器和代理。"
-"Run `banister apply` with the cluster file to complete the remaining steps.": "用集群文件运行 `banister apply`，以完成剩余的步骤。"
+"Resolve any blockers, then run `banister apply` with the cluster file to complete the remaining steps.": "先解决所有阻断项，再用集群文件运行 `banister apply`，以完成剩余的步骤。"
 "{host} ({address}) was skipped: it could not be confirmed as a master": "已跳过 {host}（{address}）：无法确认它是 master"
 "This host appears only in data that tenants or workers can modify, and it is either unreachable or does not have this cluster's files.": "该主机只出现在租户或 worker 可以修改的数据中，而且无法连接或没有本集群的文件。"
 "If it is a master, start it and check again, or list it in a cluster file.": "如果它是 master，启动它后重新检查，或将它写入集群文件。"

@@ -704,6 +704,7 @@
 "All hosts must trust a key before any of them uses it.": "必须先让所有主机信任密钥，才能开始使用它。"
 "this round cannot run now: the next one is `{round}`": "现在不能执行这一轮：下一轮是 `{round}`"
 "Run `{command} --round {round}`.": "运行 `{command} --round {round}`。"
+"Resolve the other blockers, then run `{command} --round {round}`.": "先解决其他阻断项，再运行 `{command} --round {round}`。"
 "the rotation in progress is for {keys}": "当前正在轮换的是 {keys}"
 "Leave out --only to continue it, then start another rotation.": "去掉 --only 以继续当前轮换，完成后再开始新的轮换。"
 "{path} on {host} keeps changing back": "{host} 上的 {path} 反复被改回"

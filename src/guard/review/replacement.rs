@@ -27,7 +27,7 @@ impl Review<'_> {
             self.refuse(Rule::NothingDestroyed.broken(
                 Some(host),
                 trs!("the API has started on the restored data, so a rollback would lose its writes"),
-                trs!("continue with `banister restore`; to use other data, specify it with --snapshot"),
+                trs!("if the restore is unfinished, continue with `banister restore`; to use other data, specify it with --snapshot"),
             ));
         }
         Ok(())

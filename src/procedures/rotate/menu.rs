@@ -1,6 +1,6 @@
 //! What the wizard offers for a rotation: the rounds that can run now, and the choice of workloads.
 
-use super::{Rotate, RoundChoice, blocks};
+use super::{Rotate, RoundChoice, procedure::blocks};
 use crate::{
     inspect::transition::{Purpose, Record, Round, Work},
     procedures::offer::{Form, Next, Situation, Verdict, Way},

@@ -131,6 +131,11 @@ impl StepOn<Cluster> for Prune {
         Ok(vec![Finding { what, ..broken_history(cluster, why, &series.earlier) }])
     }
 
+    async fn blockers_at_end(&self, cx: &Ctx, cluster: &Cluster) -> Result<Vec<Finding>> {
+        let State::Suspect(why) = self.read(cx, cluster).await? else { return Ok(Vec::new()) };
+        Ok(vec![broken_history(cluster, why, &self.new.series(cx).await.earlier)])
+    }
+
     async fn preview(&self, cx: &Ctx, _: &Cluster, state: State, plan: &mut Plan) -> Result<()> {
         let State::Decided { retention, .. } = state else { return Ok(()) };
         plan.warn(tr!("permanently deletes: {names}", names = names(&retention.expired)));

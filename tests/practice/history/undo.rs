@@ -80,14 +80,14 @@ async fn a_damaged_run_log_prevents_only_its_own_undo() {
 }
 
 /// Kills a command after an operation, and edits a file at once.
-async fn assert_edit_is_noticed(mut outage: Outage, goal: impl Into<Goal>, last: &'static str, file: &str) {
+async fn assert_edit_is_noticed(mut outage: Outage, goal: impl Into<Goal>, last: &'static str, file: &str, why: &str) {
     outage.kill = Some(Kill::After(last));
     assert_eq!(outage.run_all(goal).await.outcome, None);
     let practice = outage.desk.practice.clone();
     let text = practice.read_text(file).unwrap();
     practice.write_text(file, &format!("{text}# mine\n")).unwrap();
     let (host, path) = file.split_once(':').unwrap();
-    outage.assert_blocked(Undo, &format!("{path} on {host} may have been changed by someone else")).await;
+    outage.assert_blocked(Undo, &format!("{path} on {host} {why}")).await;
     practice.write_text(file, &text).unwrap();
     outage.run_all(Undo).await.ends(Outcome::Done);
 }
@@ -95,7 +95,14 @@ async fn assert_edit_is_noticed(mut outage: Outage, goal: impl Into<Goal>, last:
 #[tokio::test(start_paused = true)]
 async fn an_edit_right_after_a_crash_is_not_taken_for_a_renewed_file() {
     let path = "/etc/kubernetes/scheduler.conf";
-    assert_edit_is_noticed(cluster(), Renew::ALL, path, &format!("master01:{path}")).await;
+    assert_edit_is_noticed(
+        cluster(),
+        Renew::ALL,
+        path,
+        &format!("master01:{path}"),
+        "was modified after banister last changed it",
+    )
+    .await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -107,6 +114,7 @@ async fn an_edit_right_after_a_crash_is_not_taken_for_a_file_of_kubeadm() {
         Masters,
         "control-plane-prepare kubeconfig",
         "master04:/etc/kubernetes/scheduler.conf",
+        "may have been changed by someone else",
     )
     .await;
 }

@@ -19,7 +19,7 @@ pub struct Announced {
     dependent: Vec<StepId>,
 }
 
-/// The steps that a run has executed, and those that it has left to the operator.
+/// The steps that a run has executed, and those that it has left to the operator or whose work earlier steps have done.
 #[derive(Default)]
 pub struct Executed {
     ran: Vec<StepId>,
@@ -31,6 +31,7 @@ impl Executed {
         match event {
             Event::Confirmed(step, _) => self.ran.push(step.clone()),
             Event::State(step, StepState::Skipped) => self.skipped.push(step.clone()),
+            Event::State(step, StepState::AlreadyDone(_)) if !self.ran.is_empty() => self.skipped.push(step.clone()),
             _ => {}
         }
     }

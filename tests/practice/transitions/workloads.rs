@@ -204,6 +204,8 @@ async fn a_rotation_that_0_2_0_has_paused_ends_after_the_restart_that_its_blocke
         let accepted = ["apps/archive", "apps/queue", "apps/monitor", "apps/import", "apps/canary", "apps/toolbox"];
         let drop = || choosing(Some(RoundChoice::Drop), &[], &accepted);
         outage.run_all(drop()).await.ends(Outcome::Refused).says("statefulset apps/database");
+        // The operator restarts the database.
+        outage.spares_applications = false;
         outage.objects(|store| store.objects.retain(|path, _| !path.contains("/pods/database-")));
         outage.run_all(drop()).await.ends(Outcome::Done);
         assert_eq!((accepting(&outage, &old), accepting(&outage, &stored_token(&outage))), (0, 3), "{pause:?}");

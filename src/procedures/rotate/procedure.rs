@@ -1,19 +1,9 @@
-//! Replaces the CAs and the service account key in three rounds. Each round is one run, and begins with a new check.
-//! `rounds` has their order, and `menu` what the wizard offers.
+//! Plans one round of a rotation.
 
-mod menu;
-mod rounds;
-
+use clap::ValueEnum as _;
 use futures::future::BoxFuture;
-pub use menu::WorkloadChoice;
-pub use rounds::RoundChoice;
 
-use super::{
-    Examination, Procedure, Profile, Workplace,
-    history::{History, Runs},
-    offer::{Offer, Situation},
-    transition::{self, context, examined},
-};
+use super::RoundChoice;
 use crate::{
     actions::ActionError,
     cluster::{BackupName, Cluster, Node, backup_name},
@@ -21,6 +11,12 @@ use crate::{
     inspect::{
         Checked, ClockUse, Code, Finding, Observed, Remedy, Severity,
         transition::{Purpose, Record, Round, Work},
+    },
+    procedures::{
+        Examination, Procedure, Profile, Reversal, Workplace,
+        history::{History, Runs},
+        offer::{Offer, Situation},
+        transition::{self, context, examined},
     },
     steps::{
         Ctx,
@@ -48,7 +44,7 @@ fn refused(what: String, fix: String) -> ActionError {
 }
 
 /// An interrupted round can have left a component down, and continuing starts it.
-fn blocks(finding: &Finding, record: &Record) -> bool {
+pub(super) fn blocks(finding: &Finding, record: &Record) -> bool {
     match finding.code {
         Code::HostAddressChanged => true,
         Code::CertExpired => finding.severity == Severity::Block,
@@ -66,8 +62,11 @@ impl Rotate {
         Self { round: Some(round), ..Self::default() }
     }
 
-    async fn plan(&self, cx: &Ctx, record: &Record) -> Result<Transition, ActionError> {
-        let command = format!("banister ca rotate {}", cx.cluster.argument());
+    fn plan<'a>(&'a self, cx: &'a Ctx, record: &'a Record) -> BoxFuture<'a, Result<Transition, ActionError>> {
+        Box::pin(self.plan_round(cx, record))
+    }
+
+    async fn plan_round(&self, cx: &Ctx, record: &Record) -> Result<Transition, ActionError> {
         let turn = Turn { is_first: self.done.is_empty(), runs_all: self.round.is_none() };
         let open = record.open_rotation();
         if open.is_none() && matches!(self.round, None | Some(RoundChoice::Trust)) {
@@ -92,10 +91,7 @@ impl Rotate {
                 Some(rotation) if is_unfinished => rotation.last_flag(),
                 _ => open.and_then(|rotation| rotation.round.next()).unwrap_or(Round::Trust).name(),
             };
-            return Err(refused(
-                tr!("this round cannot run now: the next one is `{round}`", round),
-                tr!("Run `{command} --round {round}`.", command, round),
-            ));
+            return Err(self.out_of_turn(cx, record, round).await);
         };
         let only = &self.options.only;
         let is_requested = |purposes: &std::collections::BTreeSet<Purpose>| !purposes.is_disjoint(only);
@@ -116,6 +112,25 @@ impl Rotate {
             }
             _ => Ok(transition),
         }
+    }
+
+    /// Refuses a round because another one is next. That one is only recommended if nothing blocks it.
+    async fn out_of_turn(&self, cx: &Ctx, record: &Record, round: &str) -> ActionError {
+        let command = format!("banister ca rotate {}", cx.cluster.argument());
+        let mut blockers = Vec::new();
+        if let Some(next) = RoundChoice::from_str(round, false).ok().filter(|next| self.round != Some(*next)) {
+            let planned = Self { round: Some(next), ..self.clone() }.plan(cx, record).await;
+            blockers.extend(planned.err().into_iter().flat_map(transition::blockers_of));
+        }
+        let fix = if blockers.is_empty() {
+            tr!("Run `{command} --round {round}`.", command, round)
+        } else {
+            tr!("Resolve the other blockers, then run `{command} --round {round}`.", command, round)
+        };
+        let mut all =
+            transition::blockers_of(refused(tr!("this round cannot run now: the next one is `{round}`", round), fix));
+        all.append(&mut blockers);
+        ActionError::Blocked(all)
     }
 
     fn with_warning(&self, mut transition: Transition) -> Transition {
@@ -172,13 +187,13 @@ impl Procedure for Rotate {
         })
     }
 
-    fn reversal(&self, cluster: &Cluster) -> Option<super::Reversal> {
+    fn reversal(&self, cluster: &Cluster) -> Option<Reversal> {
         let text = match self.last_round() {
-            None => return Some(super::Reversal::none(trs!("to go forward again, repeat the round"))),
+            None => return Some(Reversal::none(trs!("to go forward again, repeat the round"))),
             Some(Round::Drop) => tr!("goes back one round, in which the old keys work, so never use it after a leak"),
             Some(_) => tr!("goes back one round"),
         };
-        Some(super::Reversal { command: Some(format!("banister ca rotate {} --round back", cluster.argument())), text })
+        Some(Reversal { command: Some(format!("banister ca rotate {} --round back", cluster.argument())), text })
     }
 
     fn afterwards(&self, cluster: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
