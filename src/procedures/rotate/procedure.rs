@@ -3,7 +3,7 @@
 use clap::ValueEnum as _;
 use futures::future::BoxFuture;
 
-use super::RoundChoice;
+use super::{RoundChoice, menu};
 use crate::{
     actions::ActionError,
     cluster::{BackupName, Cluster, Node, backup_name},
