@@ -230,6 +230,9 @@ impl Repair {
                 examination.precedes_restore = agenda.prepares_restore();
                 next.completed.push(stage.title());
                 let notes = checked.observed.findings.iter().filter(|one| one.code == Code::TransitionNote);
+                // The next stage of the extension does what these ask for.
+                let is_partial = matches!(stage, Stage::PrepareCas | Stage::LoadCas);
+                let notes = notes.filter(|note| !(is_partial && note.what.contains("`banister ca extend`")));
                 let notes = notes.map(|note| format!("{}.", note.what));
                 let tasks = examination.delegate.iter().flat_map(|goal| goal.afterwards(&checked.cluster, &|_| false));
                 next.follow_up.extend(notes.chain(tasks).filter(|task| !self.follow_up.contains(task)));
@@ -241,7 +244,7 @@ impl Repair {
             (_, None) if left.is_empty() => {
                 block_on(checked, &[]);
                 let follows_changes = !self.completed.is_empty();
-                let conclusion = follows_changes.then(|| tr!("the repair is complete"));
+                let conclusion = self.progress().map(|stages| [tr!("the repair is complete"), stages].join(trs!("; ")));
                 return Examination { conclusion, ..Round::Done { follows_changes }.into() };
             }
             (_, None) => {
@@ -259,6 +262,7 @@ impl Repair {
         examination.unsolved = agenda.unsolved(&checked.observed, &left);
         let mut later = examination.later_stages();
         later.extend(remaining.iter().map(|stage| Later::titled(stage.title())));
+        later.extend(agenda.possible_restarts(checked, &next.tried).map(Later::titled));
         later.push(Later::titled(trs!("check that the cluster works")));
         next.pending = examination.then.take().map(Box::new);
         Examination { then: Some(next.into()), later, ..examination }
@@ -386,7 +390,7 @@ impl Procedure for Repair {
     }
 
     fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
-        self.progress().into_iter().chain(self.follow_up.clone()).collect()
+        self.follow_up.clone()
     }
 
     fn result_steps(&self) -> &'static [About] {

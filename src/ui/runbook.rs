@@ -70,8 +70,9 @@ fn overview(cluster: &Cluster, open: &[&StepRow], later: &Forecast) -> String {
         ),
         tr!("The commands are the manual equivalent of each step. banister also keeps rollback copies, and \
              waits for each change to take effect."),
-        tr!("Diffs show only the values that change. `banister undo` rolls back the reversible steps in \
-             reverse order."),
+        tr!(
+            "Diffs show only the values that change. The result of the run says whether it can be rolled back, and how."
+        ),
         String::new(),
     ];
     if !later.has_all_steps() {

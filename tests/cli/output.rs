@@ -76,7 +76,7 @@ fn a_missing_report_is_a_message_and_not_data() {
 #[ignore = "gate"]
 fn a_repair_ends_with_its_result_and_what_to_do_next() {
     let out = exits(&Home::new(), "repair practice:lost-quorum --no-tui --auto-approve all", 0).out;
-    assert_has(&out, &["the repair is complete", "[next] completed stages of this repair"]);
+    assert_has(&out, &["the repair is complete; completed stages of this repair", "[next] "]);
     assert!(!out.contains("nothing to do"), "{out}");
     assert_has(&out, &["[run] later, after a new check: check that the cluster works", "of them in earlier stages"]);
     assert!(out.ends_with("[run] exit code 0\n") && out.matches("[run] exit code").count() == 1, "{out}");

@@ -27,6 +27,7 @@
 "[plan] failed: {e}": "[plan] 失败：{e}"
 "[plan] {id}: nothing to do: {seen}": "[plan] {id}：无需操作：{seen}"
 "{todo} of {steps} steps to run; banister plans each one again just before it runs": "{steps} 个步骤中有 {todo} 个要执行；banister 会在执行每一步之前重新规划"
+"{todo} of {steps} steps to run in the first stage; each later one is planned after a new check": "第一阶段的 {steps} 个步骤中有 {todo} 个要执行；之后的每个阶段都在重新检查后规划"
 "[practice] practice:{name} is a simulated cluster; no real host is read or changed": "[练习] practice:{name} 是模拟集群，不会读取或修改任何真实主机"
 "{name} is the name of a practice scenario, but could also mean a real cluster: {why}. For the real cluster, give the path of its cluster file or USER@HOST. For the simulator, write practice:{name}": "{name} 是练习场景的名称，但也可能指真实集群：{why}。要操作真实集群，指定集群文件的路径或 USER@HOST；要使用模拟集群，写成 practice:{name}"
 "it is also a host name, and --auto-approve would change that host without a prompt": "它也是主机名，而 --auto-approve 会不经确认就修改该主机"

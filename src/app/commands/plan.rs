@@ -162,6 +162,14 @@ async fn print_steps(prepared: &Prepared, rehearsal: Option<&Rehearsal>, console
     }
     let todo = steps.iter().filter(|step| !matches!(step.ahead, Ahead::Done(_))).count();
     let later = prepared.later_steps();
+    if !prepared.forecast.has_all_steps() {
+        let steps = steps.len();
+        return tr!(
+            "{todo} of {steps} steps to run in the first stage; each later one is planned after a new check",
+            todo,
+            steps
+        );
+    }
     tr!(
         "{todo} of {steps} steps to run; banister plans each one again just before it runs",
         todo = todo + later,

@@ -16,7 +16,7 @@ use crate::{
         needs::{Fault, find_faults},
         problems,
     },
-    lang::listed,
+    lang::{listed, some_of},
     remote::{FileKind, Program, Reader, etcd::Member},
 };
 
@@ -152,6 +152,17 @@ impl Agenda {
         let mut restarts = services::reloads(checked);
         restarts.retain(|one| due.contains(&Attempt::Restart(one.host.clone(), one.program)));
         Self(Vec::from_iter((!restarts.is_empty()).then_some(Stage::Restart(restarts))))
+    }
+
+    /// Describes the restarts that follow if components are still down after their files have been mended.
+    pub fn possible_restarts(&self, checked: &Checked, tried: &Tried) -> Option<String> {
+        let mut stuck = services::stuck(checked);
+        stuck.retain(|one| !tried.contains(&Attempt::Restart(one.host.clone(), one.program)));
+        stuck.retain(|one| !tried.contains(&Attempt::Service(one.host.clone(), one.program, one.kick)));
+        let only_mends = self.0.iter().all(|stage| matches!(stage, Stage::Mend { .. }));
+        let names: Vec<_> = stuck.iter().map(|one| format!("{} ({})", one.program.name(), one.host)).collect();
+        (only_mends && !names.is_empty())
+            .then(|| tr!("restart those of {names} that are still down", names = some_of(&names)))
     }
 
     /// All stages in one sentence.

@@ -103,7 +103,7 @@ fn show_diffs(plan: &mut Plan, todo: &[WorkerProxy]) {
     for group in groups {
         let first = group[0];
         if group.len() > 1 {
-            let names = join(group[1..].iter().map(|s| &s.node.name));
+            let names = some_of(&group[1..].iter().map(|s| &s.node.name).collect::<Vec<_>>());
             plan.note(tr!("same diff as on {name}: {names}", name = first.node.name, names));
         }
         let is_haproxy =

@@ -155,6 +155,11 @@ impl StepOn<Node> for CopyPki {
         self.blockers_now(cx, node).await
     }
 
+    /// Earlier steps can reissue the certificates that it copies.
+    fn follows(&self, _: &Ctx, _: &Self::State) -> bool {
+        true
+    }
+
     fn probe(&self, cx: &Ctx, _: &Node, PkiFiles { findings, files }: &Self::State) -> Probe {
         if !findings.is_empty() {
             return Probe::Blocked(findings.clone());

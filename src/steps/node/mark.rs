@@ -97,6 +97,11 @@ impl StepOn<Node> for Mark {
         Ok(NodeMarks { at, marks, remark, node: find(node) })
     }
 
+    /// An earlier step can replace the Node that a host had before it was reset.
+    fn follows(&self, _: &Ctx, _: &NodeMarks) -> bool {
+        true
+    }
+
     fn probe(&self, cx: &Ctx, node: &Node, NodeMarks { marks, node: seen, .. }: &NodeMarks) -> Probe {
         let Some(seen) = seen else {
             return Probe::Todo(tr!("{name} is not registered yet", name = cx.cluster.node_name(node)));

@@ -88,8 +88,8 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         sheet.body.fact(trs!("rollback"), &reversal.sentence(), Tone::Plain);
         sheet.commands.extend(reversal.command.clone().map(Into::into));
     }
-    // A repair ends with a run that only checks. Its figures would read as if the whole repair had changed nothing.
-    if !matches!(run.intent.goal, Goal::Repair(_)) || run.questions() > 0 {
+    // The figures cover one stage, and would read as if the whole command had changed no more.
+    if run.earlier().steps == 0 && (!matches!(run.intent.goal, Goal::Repair(_)) || run.questions() > 0) {
         let all = ended.saturating_sub(run.began);
         let [all, running] =
             [all, run.steps.iter().filter_map(StepRow::took).sum::<Duration>().min(all)].map(text::duration);

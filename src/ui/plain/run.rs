@@ -29,6 +29,8 @@ pub struct Plain {
     has_failed: bool,
     /// The numbers of steps in the earlier and in the later stages of the command.
     earlier: usize,
+    /// Whether a later stage has steps that only its own check can tell.
+    can_grow: bool,
     later: usize,
 }
 
@@ -45,8 +47,8 @@ impl Plain {
 
     /// Counts the steps of this run together with those of the other stages of its command.
     #[must_use]
-    pub fn between(self, earlier: usize, later: usize) -> Self {
-        Self { earlier, later, ..self }
+    pub fn between(self, earlier: usize, later: &Forecast) -> Self {
+        Self { earlier, later: later.steps(), can_grow: !later.has_all_steps(), ..self }
     }
 
     fn total(&self) -> usize {
@@ -97,6 +99,7 @@ impl Plain {
             Event::Steps(steps) => {
                 self.steps.clone_from(steps);
                 let steps = tr!("{n} step" | "{n} steps" % self.total());
+                let steps = if self.can_grow { tr!("at least {steps}", steps) } else { steps };
                 vec![match self.earlier {
                     0 => tr!("[run] {steps}", steps),
                     done => tr!("[run] {steps}, {done} of them in earlier stages", steps, done),
@@ -191,7 +194,12 @@ impl Plain {
             Some(_) if self.has_failed => tr!("rolling back this step"),
             Some(index) => {
                 let title = &self.steps[index].title;
-                tr!("running {number}/{of}: {title}", number = self.earlier + index + 1, of = self.total(), title)
+                tr!(
+                    "running {number}/{of}: {title}",
+                    number = self.earlier + index + 1,
+                    of = format_args!("{}{}", self.total(), if self.can_grow { "+" } else { "" }),
+                    title
+                )
             }
         }
     }

@@ -234,6 +234,12 @@ impl Attendant {
         if has_asked && self.command.verb == Verb::Undo && matches!(announced.prospect, Prospect::EndsAtStart(..)) {
             return;
         }
+        // The wizard takes the lock only after an approval, so it can end earlier, and for a different reason.
+        let lacks_lock =
+            matches!(&announced.prospect, Prospect::EndsAtStart(end, _) if end.why.contains("cluster lock"));
+        if lacks_lock && self.command.style != Style::Flags && !self.has_approved() {
+            return;
+        }
         let mut seen = self.seen.lock().unwrap();
         while let Ok(event) = seen.events.try_recv() {
             seen.executed.note(&event);

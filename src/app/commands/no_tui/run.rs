@@ -172,7 +172,7 @@ impl Stages {
         if !prepared.forecast.stages.is_empty() {
             console.tell(&Record::forecast(&prepared.forecast), plain::later_stages("[run]", &prepared.forecast));
         }
-        let plain = Plain::new(console.printing.detail).between(self.counts.steps, prepared.later_steps());
+        let plain = Plain::new(console.printing.detail).between(self.counts.steps, &prepared.forecast);
         let recap = Recap::new(task.clone(), prepared, hosts.practice());
         let printer = tokio::spawn(events::print(arriving, flags.approve, plain, recap, console.clone()));
         let ending = engine.run(&prepared.steps).await;
