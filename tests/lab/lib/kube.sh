@@ -43,14 +43,17 @@ nodes_ready() { lab_kubectl wait --for=condition=Ready nodes --all --timeout=1s;
 calico_ready() { lab_kubectl -n kube-system rollout status daemonset/calico-node --timeout=1s; }
 
 # The controller-manager adds and removes its own taints from what it read before, which can undo another one's change. Once
-# nodes are Ready and its taint of a cordoned node is there, it changes nothing more.
+# it has tainted a cordoned node and removed its taint of a node that is not ready, it changes nothing more.
 masters_tainted() {
   local host taints all=0
   for host in $LAB_MASTERS; do
     taints=$(lab_kubectl get node "$host.$LAB_DOMAIN" -o 'jsonpath={.spec.taints[*].key}')
-    [[ $taints == *node.kubernetes.io/unschedulable* ]] || { all=1; continue; }
-    [[ $taints == *node-role.kubernetes.io/master* ]] ||
+    if [[ $taints != *node.kubernetes.io/unschedulable* || $taints == *node.kubernetes.io/not-ready* ]]; then
+      all=1
+    elif [[ $taints != *node-role.kubernetes.io/master* ]]; then
       lab_kubectl taint --overwrite node "$host.$LAB_DOMAIN" node-role.kubernetes.io/master=:NoSchedule
+      all=1
+    fi
   done
   return "$all"
 }
