@@ -249,9 +249,14 @@ impl Repair {
         // The examination of the first stage can replace the masters and the findings.
         let found = checked.clone();
         let mut remaining = agenda.0.as_slice();
+        // Right after a restart, a component that is still starting makes any difference on its host look like a cause.
+        let can_pass = |one: &Finding| {
+            may_pass(one)
+                || (one.code == Code::ConfigChanged && !self.tried.is_empty() && one.causes.iter().any(may_pass))
+        };
         let mut examination = match (&self.pending, agenda.0.first()) {
             (Some(goal), _) => delegate((**goal).clone(), checked, workplace).await,
-            _ if self.may_settle && left.iter().any(may_pass) && agenda.needs_settled_cluster(checked) => {
+            _ if self.may_settle && left.iter().any(can_pass) && agenda.needs_settled_cluster(checked) => {
                 block_on(checked, &[]);
                 next.may_settle = false;
                 // Until kubelet has replaced a pod, its log has the error of the old manifest.

@@ -145,6 +145,7 @@ fn add_toml(all: &mut Settings, text: &str) {
             all.entry(name.clone()).or_default().push_str(&line);
         }
     }
+    all.retain(|_, value| value != "[]");
 }
 
 fn add_hosts(all: &mut Settings, text: &str) {
@@ -177,7 +178,7 @@ mod tests {
                 "User=u\n#User=v\nExecStart=/x \\\n --b=2 \\\n --a=1\n",
             ),
             (Format::Environment, "ARGS=\"--a=1 --b=2\"\nEMPTY=\n", "# c\nARGS='--b=2 --a=1'\n"),
-            (Format::Toml, "[t]\na = 'x'\nb = [\n 1,\n]\n", "[t]\n  b=[1,] # c\n  a=\"x\"\n"),
+            (Format::Toml, "[t]\na = 'x'\nb = [\n 1,\n]\n", "off = []\n[t]\n  b=[1,] # c\n  a=\"x\"\n"),
             (Format::Hosts, "10.0.0.1 a b\n", "10.0.0.1\tB # c\n10.0.0.1 a\n"),
         ] {
             assert_eq!(parse(one, format), parse(other, format), "{one}");
