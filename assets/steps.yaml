@@ -6901,3 +6901,379 @@ san.verify:
       short: 不需要：只做检查
       until: 无需回滚
       cost: 无
+
+config.adopted:
+  expected_seconds: 2
+  en:
+    title: Compare the files with kubeadm
+    what: >-
+      Compares the manifests and kubelet's configuration on all nodes with kubeadm's ConfigMaps and patches. Nothing
+      changes.
+    why: >-
+      An upgrade generates these files again. Only what kubeadm knows is still there afterward.
+    runbook: >-
+      The runbook does not cover this.
+    verify: kubeadm's settings match the files.
+    undo:
+      short: nothing to roll back
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 对比文件与 kubeadm 配置
+    what: >-
+      将所有节点的清单和 kubelet 配置与 kubeadm 的 ConfigMap 及补丁对比。不做任何变更。
+    why: >-
+      升级会重新生成这些文件。只有 kubeadm 已知的配置才会保留。
+    runbook: >-
+      手册不涉及此操作。
+    verify: kubeadm 的配置与文件一致。
+    undo:
+      short: 无需回滚
+      until: 无需回滚
+      cost: 无
+
+config.apply:
+  expected_seconds: 90
+  en:
+    title: Change the settings host by host
+    what: >-
+      Starts a rollback timer on one host, writes its files and restarts the component. It confirms the change only
+      after the component has proven that it works, and then continues with the next host. Workers follow in growing
+      batches.
+    why: >-
+      A setting can pass every check and still break a component. If that happens, only one host is affected. Its
+      timer restores the old files even if the connection drops or banister is killed.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each component runs with the new settings, and does its job.
+    interrupts: one host's components at a time, for about 30 s
+    undo:
+      short: restores the files, and restarts
+      until: someone edits these files again
+      cost: the components restart once more
+  zh:
+    title: 逐台主机修改配置
+    what: >-
+      先在一台主机上启动回滚定时器，再写入文件并重启组件。组件通过验证后才确认变更，然后继续下一台主机。worker 按逐渐增大的批次处理。
+    why: >-
+      即使通过了所有检查，配置仍可能导致组件故障。此时只会影响一台主机。即使连接中断或 banister 被终止，定时器也会恢复旧文件。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每个组件都以新配置运行且工作正常。
+    interrupts: 每次一台主机的组件，约 30 秒
+    undo:
+      short: 恢复文件并重启
+      until: 这些文件再次被修改之前
+      cost: 组件会再重启一次
+
+config.kube-proxy:
+  expected_seconds: 30
+  en:
+    title: Change kube-proxy's settings
+    what: >-
+      Updates the ConfigMap kube-proxy. It then replaces one of its pods, and the others in growing batches.
+    why: >-
+      kube-proxy reads its configuration only when it starts. A node keeps its rules during the restart, so existing
+      connections continue.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each kube-proxy pod has started with the new settings.
+    interrupts: Service changes reach each node a few seconds late
+    undo:
+      short: restores the ConfigMap and pods
+      until: someone edits the ConfigMap again
+      cost: the pods restart once more
+  zh:
+    title: 修改 kube-proxy 配置
+    what: >-
+      更新 ConfigMap kube-proxy。随后先替换一个 Pod，再按逐渐增大的批次替换其余 Pod。
+    why: >-
+      kube-proxy 只在启动时读取配置。重启期间节点上的规则保持不变，现有连接不受影响。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每个 kube-proxy Pod 都已用新配置启动。
+    interrupts: Service 的变更会延迟几秒到达各节点
+    undo:
+      short: 恢复 ConfigMap 并重启 Pod
+      until: ConfigMap 再次被修改之前
+      cost: Pod 会再重启一次
+
+config.patches:
+  expected_seconds: 2
+  en:
+    title: Write patches for kubeadm
+    what: >-
+      Writes the edits that no ConfigMap can hold to files in /etc/kubernetes/patches. Nothing restarts.
+    why: >-
+      kubeadm's ConfigMaps have one value for all hosts, and no place for resources or additional containers. A patch
+      can repeat those edits. kubeadm uses it only if the upgrade gets `--patches`.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each host has the patches for its own edits.
+    undo:
+      short: restores the old patches
+      until: someone edits these files again
+      cost: the next upgrade loses the edits
+  zh:
+    title: 为 kubeadm 写入补丁
+    what: >-
+      将 ConfigMap 无法保存的修改写入 /etc/kubernetes/patches 下的文件。不重启任何组件。
+    why: >-
+      kubeadm 的 ConfigMap 对所有主机只有一个值，也无法保存资源限制或附加容器。补丁可以重现这些修改。只有升级时指定 `--patches`，kubeadm 才会使用补丁。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每台主机都有对应其自身修改的补丁。
+    undo:
+      short: 恢复旧补丁
+      until: 这些文件再次被修改之前
+      cost: 下次升级会丢失这些修改
+
+config.store:
+  expected_seconds: 2
+  en:
+    title: Store the settings for kubeadm
+    what: >-
+      Writes the settings to the ConfigMaps kubeadm-config and kubelet-config. Nothing restarts.
+    why: >-
+      kubeadm generates the files of a new node and of an upgrade from these ConfigMaps. A setting that is only on the
+      hosts would disappear without a warning.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The ConfigMaps have the settings.
+    undo:
+      short: restores the old ConfigMaps
+      until: someone edits them again
+      cost: the next upgrade loses the settings
+  zh:
+    title: 为 kubeadm 保存配置
+    what: >-
+      将配置写入 ConfigMap kubeadm-config 和 kubelet-config。不重启任何组件。
+    why: >-
+      kubeadm 根据这些 ConfigMap 生成新节点和升级所用的文件。只存在于主机上的配置会在毫无提示的情况下丢失。
+    runbook: >-
+      手册不涉及此操作。
+    verify: ConfigMap 中包含这些配置。
+    undo:
+      short: 恢复旧的 ConfigMap
+      until: 它们再次被修改之前
+      cost: 下次升级会丢失这些配置
+
+config.verify:
+  expected_seconds: 3
+  en:
+    title: Verify the settings
+    what: >-
+      Repeats the checks of all hosts together. Nothing changes.
+    why: >-
+      A file shows only what a component should do. The arguments of its process and its responses show what it does.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The settings are in effect on all hosts.
+    undo:
+      short: nothing to roll back
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 验证配置
+    what: >-
+      对所有主机再次执行检查。不做任何变更。
+    why: >-
+      文件只能说明组件应当如何运行。进程参数和响应才能说明它实际如何运行。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 配置已在所有主机上生效。
+    undo:
+      short: 无需回滚
+      until: 无需回滚
+      cost: 无
+
+encryption.add-key:
+  expected_seconds: 90
+  en:
+    title: Add the new key for reading
+    what: >-
+      Adds the new key as the last provider on each master, and restarts its apiserver. Nothing is encrypted with the
+      key yet.
+    why: >-
+      An apiserver writes with its first provider, and reads with all of them. Every apiserver must be able to read
+      the new key before any of them writes with it.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Every apiserver has restarted with the new key.
+    interrupts: one apiserver at a time, for about 30 s
+    undo:
+      short: "none: run again to continue"
+      until: never; a failed master is rolled back by its timer
+      cost: none
+  zh:
+    title: 添加新密钥用于读取
+    what: >-
+      在每台 master 上把新密钥添加为最后一个 provider，并重启其 apiserver。此时还不会用该密钥加密任何数据。
+    why: >-
+      apiserver 用第一个 provider 写入，用所有 provider 读取。必须等所有 apiserver 都能读取新密钥后，才能有 apiserver 用它写入。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每个 apiserver 都已带着新密钥重启。
+    interrupts: 每次一个 apiserver，约 30 秒
+    undo:
+      short: 无：重新运行即可继续
+      until: 不可回滚；失败的 master 由其定时器回滚
+      cost: 无
+
+encryption.drop-keys:
+  expected_seconds: 90
+  en:
+    title: Remove the old key
+    what: >-
+      Reads all Secrets from etcd itself, to prove that the new key decrypts each one. It then removes all other
+      providers on each master, and restarts its apiserver.
+    why: >-
+      One Secret under a missing key makes every list of Secrets fail. The API cannot show which key a Secret has, so
+      only etcd can prove that the old one is unused.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The new key is the only provider of every apiserver.
+    interrupts: one apiserver at a time, for about 30 s
+    undo:
+      short: "none: run again to continue"
+      until: never; a failed master is rolled back by its timer
+      cost: none
+  zh:
+    title: 移除旧密钥
+    what: >-
+      直接从 etcd 读取所有 Secret，证明新密钥能解密每一个。随后在每台 master 上移除其他所有 provider，并重启其 apiserver。
+    why: >-
+      只要有一个 Secret 的密钥缺失，所有列出 Secret 的请求都会失败。API 无法显示 Secret 所用的密钥，只有 etcd 能证明旧密钥已不再使用。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 新密钥是每个 apiserver 唯一的 provider。
+    interrupts: 每次一个 apiserver，约 30 秒
+    undo:
+      short: 无：重新运行即可继续
+      until: 不可回滚；失败的 master 由其定时器回滚
+      cost: 无
+
+encryption.rewrite:
+  expected_seconds: 20
+  en:
+    title: Encrypt the stored Secrets
+    what: >-
+      Sends an empty patch for each Secret that does not have the new key, which makes the apiserver store it again.
+      It then compacts etcd's history.
+    why: >-
+      A new key applies only to later writes. An empty patch changes no content, and cannot overwrite the change of
+      another client. etcd's history would still have the old values.
+    runbook: >-
+      The runbook does not cover this.
+    verify: etcd stores every Secret with the new key.
+    interrupts: nothing, but watchers receive an update for each Secret
+    undo:
+      short: "none: the content stays the same"
+      until: never
+      cost: none
+  zh:
+    title: 加密已存储的 Secret
+    what: >-
+      对每个尚未使用新密钥的 Secret 发送空补丁，使 apiserver 重新存储它。随后压缩 etcd 的历史。
+    why: >-
+      新密钥只对之后的写入生效。空补丁不改变内容，也不会覆盖其他客户端的修改。否则 etcd 的历史中仍会保留旧值。
+    runbook: >-
+      手册不涉及此操作。
+    verify: etcd 中的每个 Secret 都使用新密钥。
+    interrupts: 无，但监听方会收到每个 Secret 的更新事件
+    undo:
+      short: 无：内容保持不变
+      until: 不可回滚
+      cost: 无
+
+encryption.store:
+  expected_seconds: 2
+  en:
+    title: Store the flag for kubeadm
+    what: >-
+      Adds the flag for the encryption config and its mount to the ConfigMap kubeadm-config. Nothing restarts.
+    why: >-
+      An upgrade generates the apiserver's manifest from this ConfigMap. Without the flag, the upgraded apiserver
+      could not read any Secret.
+    runbook: >-
+      The runbook does not cover this.
+    verify: kubeadm-config has the flag and its mount.
+    undo:
+      short: "none: the apiservers need it"
+      until: never
+      cost: none
+  zh:
+    title: 为 kubeadm 保存该参数
+    what: >-
+      把加密配置的参数及其挂载写入 ConfigMap kubeadm-config。不重启任何组件。
+    why: >-
+      升级时会根据此 ConfigMap 生成 apiserver 的清单。缺少该参数，升级后的 apiserver 将无法读取任何 Secret。
+    runbook: >-
+      手册不涉及此操作。
+    verify: kubeadm-config 包含该参数及其挂载。
+    undo:
+      short: 无：apiserver 需要它
+      until: 不可回滚
+      cost: 无
+
+encryption.use-key:
+  expected_seconds: 90
+  en:
+    title: Write with the new key
+    what: >-
+      Makes the new key the first provider on each master, and restarts its apiserver. The old key stays for reading.
+    why: >-
+      From now on, each write uses the new key. The other apiservers can read it since the previous round, so they may
+      restart one at a time.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Every apiserver has restarted with the new key first.
+    interrupts: one apiserver at a time, for about 30 s
+    undo:
+      short: "none: run again to continue"
+      until: never; a failed master is rolled back by its timer
+      cost: none
+  zh:
+    title: 使用新密钥写入
+    what: >-
+      在每台 master 上把新密钥设为第一个 provider，并重启其 apiserver。旧密钥保留用于读取。
+    why: >-
+      从此所有写入都使用新密钥。其他 apiserver 自上一轮起已能读取它，因此可以逐个重启。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每个 apiserver 都已重启，且新密钥排在首位。
+    interrupts: 每次一个 apiserver，约 30 秒
+    undo:
+      short: 无：重新运行即可继续
+      until: 不可回滚；失败的 master 由其定时器回滚
+      cost: 无
+
+encryption.verify:
+  expected_seconds: 5
+  en:
+    title: Verify the encryption
+    what: >-
+      Reads all Secrets through each apiserver, and checks the key of each one in etcd. Nothing changes.
+    why: >-
+      An apiserver can be ready and still fail to decrypt a Secret. Only reading all of them shows that none was left
+      behind.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Every apiserver reads all Secrets, which have the new key.
+    undo:
+      short: nothing to roll back
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 验证加密
+    what: >-
+      通过每个 apiserver 读取所有 Secret，并在 etcd 中检查每个 Secret 的密钥。不做任何变更。
+    why: >-
+      apiserver 即使已就绪，也可能无法解密某个 Secret。只有全部读取一遍才能确认没有遗漏。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每个 apiserver 都能读取所有 Secret，且均为新密钥。
+    undo:
+      short: 无需回滚
+      until: 无需回滚
+      cost: 无

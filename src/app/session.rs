@@ -191,10 +191,15 @@ impl Session {
 
     /// Compares the configuration of the hosts with its references. It changes nothing, and records nothing.
     pub async fn compare_configuration(&self) -> Report {
-        let silent = self.connect().await;
-        let checked = Box::pin(check_with(&self.cluster, &self.reader(), silent, &|_| ())).await;
+        let checked = self.look().await;
         let now = self.date.unwrap_or_else(jiff::Timestamp::now).as_second();
         Box::pin(Report::read(&checked, &self.reader(), self.record.as_deref(), now)).await
+    }
+
+    /// The preflight check alone. It records nothing.
+    pub async fn look(&self) -> Checked {
+        let silent = self.connect().await;
+        Box::pin(check_with(&self.cluster, &self.reader(), silent, &|_| ())).await
     }
 
     /// Finds all that blocks a task before its first change, and makes its steps if nothing does.

@@ -7,7 +7,7 @@ use crate::{
     formats::{hosts_file, pem::Block},
     inspect::{Holds, transition::Document},
     pki::{CertInfo, sha256_hex},
-    remote::{FileState, SecretBytes, op::Balancer},
+    remote::{FileState, Program, SecretBytes, op::Balancer},
 };
 
 /// It has no `Debug`, because its diff is not masked yet.
@@ -31,6 +31,8 @@ pub struct FileChange {
     pub is_optional: bool,
     /// Whether a process may predate the current content, even if no run has written that.
     pub may_be_unread: bool,
+    /// The component whose unit includes it, if that is not already known from the component's flags.
+    pub defines: Option<Program>,
 }
 
 /// A certificate that a change brings.
@@ -68,6 +70,7 @@ impl FileChange {
             is_restorable: true,
             is_optional: false,
             may_be_unread: false,
+            defines: None,
         }
     }
 

@@ -3,10 +3,13 @@
 
 mod file;
 pub mod in_place;
+mod proof;
 pub mod rebuild;
 pub mod repair;
 mod rollout;
+pub mod settings;
 pub mod signing;
 
 pub use file::{Diff, FileChange, NewCert};
+pub use proof::{ApiTest, Claim, Proof};
 pub use rollout::{Order, Rollout, WayBack};

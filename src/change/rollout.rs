@@ -1,6 +1,6 @@
 //! What a planner decides. `steps::rollout` writes it, restarts its readers, resumes it and rolls it back.
 
-use super::FileChange;
+use super::{FileChange, Proof};
 use crate::cluster::HostName;
 
 #[derive(Clone, Default)]
@@ -11,6 +11,8 @@ pub struct Rollout {
     pub way_back: WayBack,
     /// The masters whose apiserver serves nobody, although it may run. They need not take turns.
     pub idle: Vec<HostName>,
+    /// What must hold on each host before [`Order::OnProbation`] confirms its change.
+    pub proofs: Vec<Proof>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -21,6 +23,8 @@ pub enum Order {
     /// Each host is written, restarted and verified before the next one, so that a bad setting stops at the first host.
     /// Workers follow in batches.
     HostByHost,
+    /// The same, with a timer on each host that rolls the change back unless its proofs pass, even if banister has been killed.
+    OnProbation,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -1,6 +1,6 @@
 //! Plan of a step: its actions, and the view that the operator sees before approving them.
 
-use std::{collections::BTreeSet, path::PathBuf, time::Duration};
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
 
 use serde::Deserialize;
 
@@ -13,6 +13,8 @@ use crate::{
         Action, AnyAction, Etcdctl, Shown, UndoAction,
         apiserver::ApiserverUpdated,
         batch::{Batch, PerHost},
+        conditions::ApiserverHealthy,
+        probation::{OrRollBack, Probation, StartTimer},
         ready_pods::OldKubelet,
         restart::{Daemon, RestartUnless},
         run::RunOp,
@@ -23,7 +25,11 @@ use crate::{
     guard::Impact,
     inspect::Observed,
     pki::SanDiff,
-    remote::{Do, Op, etcd::Usage, op::sha256_hex},
+    remote::{
+        Do, Op,
+        etcd::Usage,
+        op::{RollbackTimer, TimerVerb, sha256_hex},
+    },
 };
 
 /// After this number of undo actions, one with the same commands as an earlier one only refers to that.
@@ -146,6 +152,24 @@ impl Plan {
             }
         }
         self.in_parallel(sequences);
+    }
+
+    /// Adds the actions of `add` under a timer on their host. If one of them fails, the host is rolled back at once, and
+    /// `recovery` is awaited.
+    pub fn on_probation(
+        &mut self,
+        host: &HostName,
+        timer: RollbackTimer,
+        recovery: Option<ApiserverHealthy>,
+        add: impl FnOnce(&mut Self),
+    ) {
+        let probation = Arc::new(Probation { host: host.clone(), timer, recovery });
+        self.add(StartTimer(probation.clone()));
+        let first = self.actions.len();
+        add(self);
+        let guarded = self.actions.split_off(first).into_iter();
+        self.actions.extend(guarded.map(|action| Box::new(OrRollBack { action, probation: probation.clone() }) as _));
+        self.run(host, probation.op(TimerVerb::Confirm));
     }
 
     /// Starts a daemon. Does not wait for its process.

@@ -9,7 +9,7 @@ use super::{EditError, Result, check_size, line_of};
 /// more than once, the last value counts.
 pub fn flags(text: &str) -> BTreeMap<String, String> {
     let value = |place: Option<Range<usize>>| place.map_or("true", |place| &text[place]).to_owned();
-    find_all(text).into_iter().map(|(flag, place)| (flag, value(place))).collect()
+    find_all(text).into_iter().map(|found| (found.flag, value(found.value))).collect()
 }
 
 /// Returns the value of a flag; `None` if it is not set.
@@ -55,7 +55,7 @@ pub fn flag_of(variable: &str) -> Option<String> {
     Some(name.to_lowercase().replace('_', "-"))
 }
 
-fn variable(flag: &str) -> String {
+pub(super) fn variable(flag: &str) -> String {
     format!("ETCD_{}", flag.to_uppercase().replace('-', "_"))
 }
 
@@ -63,16 +63,23 @@ fn variable(flag: &str) -> String {
 fn find(text: &str, flag: &str) -> Result<Option<Range<usize>>> {
     check_size(text)?;
     let mut found = find_all(text);
-    found.retain(|(name, _)| name == flag);
+    found.retain(|one| one.flag == flag);
     if found.len() > 1 {
-        let lines = found.iter().flat_map(|(_, place)| place).map(|place| line_of(text, place.start).to_string());
+        let lines = found.iter().flat_map(|one| &one.value).map(|place| line_of(text, place.start).to_string());
         return Err(EditError::Twice { flag: flag.to_owned(), lines: lines.collect::<Vec<_>>().join(", ") });
     }
-    Ok(found.pop().and_then(|(_, place)| place))
+    Ok(found.pop().and_then(|one| one.value))
 }
 
-/// Finds all flags, each with the place of its value: `--flag=value`, `--flag value`, `--flag` or `ETCD_FLAG=value`.
-fn find_all(text: &str) -> Vec<(String, Option<Range<usize>>)> {
+/// A flag in a text, with the places of its name and its value.
+pub(super) struct Found {
+    pub flag: String,
+    pub name: Range<usize>,
+    pub value: Option<Range<usize>>,
+}
+
+/// Finds all flags: `--flag=value`, `--flag value`, `--flag` or `ETCD_FLAG=value`.
+pub(super) fn find_all(text: &str) -> Vec<Found> {
     let words = words(text);
     let mut found = Vec::new();
     for (number, &Range { start, end }) in words.iter().enumerate() {
@@ -99,7 +106,7 @@ fn find_all(text: &str) -> Vec<(String, Option<Range<usize>>)> {
             Some(value) => Some(end - value.len()..end),
             None => next.filter(|next| !next.is_empty()),
         };
-        found.push((flag, place));
+        found.push(Found { flag, name: start..start + name.len(), value: place });
     }
     found
 }

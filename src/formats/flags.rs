@@ -23,7 +23,12 @@ pub fn flags(words: &[String]) -> Flags {
 
 /// Returns the value of a flag, given without dashes. If it is repeated, the last value counts.
 pub fn flag<'a>(words: &'a [String], name: &str) -> Option<&'a str> {
-    pairs(words).filter(|(flag, _)| *flag == name).last().map(|(_, value)| value)
+    values_of(words, name).last()
+}
+
+/// Returns each value of a flag that can be repeated.
+pub fn values_of<'a>(words: &'a [String], name: &str) -> impl Iterator<Item = &'a str> {
+    pairs(words).filter(move |(flag, _)| *flag == name).map(|(_, value)| value)
 }
 
 /// Whether the value of a switch turns it on. Go has several words for "off", and etcd ignores an empty variable.

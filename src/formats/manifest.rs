@@ -24,6 +24,9 @@ pub fn flag(text: &str, flag: &str) -> Result<Option<String>> {
 pub fn set_flag(text: &str, flag: &str, value: &str) -> Result<String> {
     let what = format!("--{flag}");
     if let Some((item, part)) = find(text, flag)? {
+        if item.value == what {
+            return structured::replace(text, &item.path, &(0..what.len()), &format!("{what}={value}"), &what);
+        }
         return structured::replace(text, &item.path, &part, value, &what);
     }
     let items = items(text)?;
@@ -35,6 +38,20 @@ pub fn set_flag(text: &str, flag: &str, value: &str) -> Result<String> {
             structured::insert_before(text, &last.path, &format!("{what}={value}"), &what)
         }
         _ => Err(EditError::Missing(what)),
+    }
+}
+
+/// Removes a flag with its value. The errors are those of [`set_flag`].
+pub fn without_flag(text: &str, flag: &str) -> Result<String> {
+    let what = format!("--{flag}");
+    let Some((item, part)) = find(text, flag)? else { return Ok(text.to_owned()) };
+    if item.value.starts_with(&what) {
+        structured::remove(text, &item.path, &what)
+    } else if part.start == 0 {
+        // The value has an item of its own, and the name remains.
+        without_flag(&structured::remove(text, &item.path, &what)?, flag)
+    } else {
+        Err(EditError::Elusive(what))
     }
 }
 

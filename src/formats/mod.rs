@@ -14,6 +14,7 @@ pub mod flags;
 pub mod host_names;
 pub mod hosts_file;
 pub mod kubeadm_config;
+pub mod kubeadm_extras;
 pub mod kubeadm_lists;
 pub mod kubeconfig;
 pub mod kubeconfig_edit;
@@ -36,8 +37,10 @@ mod structured;
 pub mod substitution;
 mod text;
 pub mod unit;
+pub mod unit_flags;
 mod values;
 pub mod yaml;
+pub mod yaml_edit;
 
 pub use error::EditError;
 use error::Result;

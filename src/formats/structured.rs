@@ -140,15 +140,18 @@ pub(super) fn insert_before(text: &str, path: &[Key], item: &str, what: &str) ->
     items.insert(*number, Value::String(item.to_owned()));
     let literals = literals(text, &next).into_iter().map(|r| (r.start, quoted(item)));
     let plain = text.match_indices(next.as_str()).map(|(at, _)| (at, item.to_owned()));
-    for (at, put) in literals.chain(plain) {
+    let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    // The new item can need quotes, even if the next one has none.
+    let block = text.match_indices(next.as_str()).map(|(at, _)| (at, quoted(item)));
+    for (at, put) in literals.chain(plain).chain(block) {
         // If the next item has single quotes, the new one gets them, too.
         let open = if text[..at].ends_with('\'') { at - 1 } else { at };
         let put = if open < at { format!("'{put}'") } else { put };
         let line = text[..open].rfind('\n').map_or(0, |n| n + 1);
         let lead = &text[line..open];
         let edited = match lead.trim() {
-            "-" => format!("{}{lead}{put}\n{}", &text[..line], &text[line..]),
-            "" => format!("{}{put},\n{lead}{}", &text[..open], &text[open..]),
+            "-" => format!("{}{lead}{put}{newline}{}", &text[..line], &text[line..]),
+            "" => format!("{}{put},{newline}{lead}{}", &text[..open], &text[open..]),
             _ => format!("{}{put}, {}", &text[..open], &text[open..]),
         };
         if parse(&edited).is_ok_and(|docs| docs == expected) {
@@ -156,6 +159,28 @@ pub(super) fn insert_before(text: &str, path: &[Key], item: &str, what: &str) ->
         }
     }
     Err(lost())
+}
+
+/// Removes the item of a list at `path`, with its line if it has one to itself. `what` is the name of the item in an error.
+pub(super) fn remove(text: &str, path: &[Key], what: &str) -> Result<String> {
+    let lost = || EditError::Elusive(what.to_owned());
+    let Some((Key::Index(number), list)) = path.split_last() else { return Err(lost()) };
+    let mut expected = parse(text)?;
+    let items = at_mut(&mut expected, list).and_then(Value::as_sequence_mut).ok_or_else(lost)?;
+    let item = items.get(*number).and_then(Value::as_str).ok_or_else(lost)?.to_owned();
+    items.remove(*number);
+    let plain = text.match_indices(item.as_str()).map(|(at, found)| at..at + found.len());
+    let cuts = |Range { start, end }: Range<usize>| {
+        let line = text[..start].rfind('\n').map_or(0, |at| at + 1)
+            ..text[end..].find('\n').map_or(text.len(), |at| end + at + 1);
+        let quote = usize::from(text[..start].ends_with('\'') && text[end..].starts_with('\''));
+        let with_comma = text[..start - quote].trim_end().strip_suffix(',').map(|before| before.len()..end + quote);
+        with_comma.into_iter().chain([line]).map(|cut| (cut, String::new()))
+    };
+    verified(text, literals(text, &item).into_iter().chain(plain).flat_map(cuts), &expected)
+        .into_iter()
+        .next()
+        .ok_or_else(lost)
 }
 
 /// Finds the double-quoted strings that mean `value`. The ranges include the quotes.

@@ -13,6 +13,7 @@ mod consistency;
 pub(crate) mod database;
 pub mod discover;
 pub mod drain;
+pub mod encryption;
 pub mod endpoint;
 mod entries;
 mod finding;
@@ -45,6 +46,7 @@ pub mod protection;
 mod requests;
 pub mod restore;
 mod roles;
+pub mod settings;
 pub mod split;
 mod strays;
 mod superseded;
@@ -65,8 +67,8 @@ pub use findings::{Code, differing_lists, findings};
 pub use host::{
     CONTROL_PLANE, CertOnDisk, Component, Components, ContainerPath, ControlPlane, EtcdOnHost, FlagSource, Holds,
     HostModel, HostObserved, HostSeen, KubeOnHost, Loads, Manifests, Modified, Mounts, POD_PROGRAMS, Running, Runs,
-    Shared, SharedFlag, StaticPod, UnitSettings, WrongStorage, certificates_of, drop_ins, inspect_host, inspect_kube,
-    is_rotated,
+    Shared, SharedFlag, StaticPod, UnitSettings, WrongStorage, certificates_of, container_words, drop_ins, flags_of,
+    inspect_host, inspect_kube, is_rotated,
     kubelet::{self, ApiOfNode, api_in},
     read_running, read_unit, unit_of,
 };

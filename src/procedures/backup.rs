@@ -52,6 +52,14 @@ impl BackUp {
             .join(format!("{cluster}-{}.{extension}", time.strftime("%Y%m%dT%H%M%SZ")))
     }
 
+    /// The step that saves the file.
+    pub(super) fn save(&self, cx: &Ctx) -> save::Save {
+        let otherwise = if self.uses_remembered_keep { Keep::Remembered } else { Keep::All };
+        let keep = self.keep.map_or(otherwise, Keep::Newest);
+        let new = NewBackup { path: self.path(cx), keep, accept_new_history: self.accept_new_history };
+        save::Save { new, encrypt_to: self.recipients(cx).to_vec() }
+    }
+
     fn verdict(&self, now: &Situation) -> Verdict {
         let Ok(etcd) = &now.observed.etcd else { return Verdict::No(tr!("blocked: etcd is unreachable")) };
         if let Some((split, _)) = now.observed.split() {
@@ -93,10 +101,8 @@ impl Procedure for BackUp {
     }
 
     fn steps(&self, cx: &Ctx, steps: &mut Steps) {
-        let otherwise = if self.uses_remembered_keep { Keep::Remembered } else { Keep::All };
-        let keep = self.keep.map_or(otherwise, Keep::Newest);
-        let new = NewBackup { path: self.path(cx), keep, accept_new_history: self.accept_new_history };
-        let save = save::Save { new: new.clone(), encrypt_to: self.recipients(cx).to_vec() };
+        let save = self.save(cx);
+        let new = save.new.clone();
         steps.phase(Phase::BACKUP).on_cluster(clean::Clean).on_cluster(save).on_cluster(prune::Prune::after(new));
     }
 

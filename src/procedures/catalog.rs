@@ -9,8 +9,8 @@ use super::{
 use crate::{
     engine::{About, Phase, run_log::current_kind},
     steps::{
-        addresses, backup, balancers, calico, canary, certs, clients, control_plane, copy, defrag, etcd, host, kubeadm,
-        node, rebuild, repair, restore, sans, transition, verify,
+        addresses, backup, balancers, calico, canary, certs, clients, control_plane, copy, defrag, encryption, etcd,
+        host, kubeadm, node, rebuild, repair, restore, sans, settings, transition, verify,
     },
 };
 
@@ -93,6 +93,12 @@ const KINDS: &[Kind] = &[
     kept(&defrag::compact::ABOUT),
     kept(&defrag::members::ABOUT),
     kept(&defrag::snapshot::EXTERNAL),
+    kept(&encryption::rewrite::ABOUT),
+    kept(&encryption::rewrite::VERIFY),
+    kept(&encryption::rounds::ADD),
+    kept(&encryption::rounds::PROMOTE),
+    kept(&encryption::rounds::RETIRE),
+    kept(&encryption::STORE),
     reversed(&etcd::certs::ABOUT, Phase::ETCD),
     reversed(&etcd::conf::ABOUT, Phase::ETCD),
     reversed(&etcd::install::ABOUT, Phase::ETCD),
@@ -158,6 +164,12 @@ const KINDS: &[Kind] = &[
     kept(&sans::served::ABOUT),
     reversed(&sans::served::RESTART, RESTART),
     reversed(&sans::settings::ABOUT, Phase::CERTIFICATE),
+    reversed(&settings::adopt::PATCH, Phase::KUBERNETES),
+    kept(&settings::adopt::VERIFY),
+    reversed(&settings::apply::ABOUT, Phase::KUBERNETES),
+    reversed(&settings::proxy::ABOUT, Phase::KUBERNETES),
+    reversed(&settings::store::ABOUT, Phase::KUBERNETES),
+    kept(&settings::verify::ABOUT),
     reversed(&transition::files::ABOUT, FILES),
     reversed(&transition::objects::ABOUT, Phase::WORKERS),
     kept(&transition::pods::ABOUT),

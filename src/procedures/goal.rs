@@ -54,6 +54,9 @@ procedures! {
     Rotate,
     FollowAddresses,
     Refresh,
+    Configure,
+    Adopt,
+    Encrypt,
 }
 
 impl Goal {

@@ -2,13 +2,16 @@
 //! [`prepare`] makes a run of it.
 
 mod addresses;
+mod adopt;
 mod backup;
 mod backup_dir;
 pub mod catalog;
 mod clients;
 mod conclusion;
+mod configure;
 mod defrag;
 mod edits;
+mod encrypt;
 mod examination;
 mod extend;
 mod external_etcd;
@@ -42,9 +45,12 @@ mod undo;
 mod verify_backup;
 
 pub use addresses::FollowAddresses;
+pub use adopt::Adopt;
 pub use backup::BackUp;
 pub use conclusion::{Conclusion, Reversal};
+pub use configure::Configure;
 pub use defrag::Defrag;
+pub use encrypt::Encrypt;
 pub use examination::Examination;
 pub use extend::Extend;
 pub use goal::Goal;

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Goal, Listing, Masters, Procedure, edits, history::Summary};
 use crate::{
+    change::settings::{Preset, Request},
     cluster::{Cluster, Node, file::Edit},
     inspect::{Finding, Observed, Severity},
 };
@@ -66,6 +67,10 @@ pub enum Form {
     NewMasters(Edit),
     Sans {
         is_removal: bool,
+    },
+    Settings {
+        is_removal: bool,
+        presets: Vec<Preset>,
     },
     /// Workloads, for a round of a rotation.
     Workloads {
@@ -138,6 +143,9 @@ impl Form {
                 .map(|new| Next::edited(Edit { add: new.add, ..edit.clone() }))
                 .ok_or_else(|| tr!("Enter a short name and an IP address, such as: master04 10.0.0.14")),
             Self::Sans { is_removal } => super::Sans::typed(typed, *is_removal).map(Next::plan),
+            Self::Settings { is_removal, presets } => {
+                Request::typed(typed, *is_removal, presets.clone()).map(|request| Next::plan(super::Configure(request)))
+            }
             Self::Workloads { rotate, choice } => rotate.choose(*choice, typed),
             Self::Endpoint { edit, is_replacement } => edit
                 .with_endpoint(typed)

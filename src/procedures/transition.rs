@@ -73,6 +73,17 @@ pub(super) fn blockers_of(error: ActionError) -> Vec<Finding> {
 }
 
 /// Turns a plan into an examination, and its failure into blockers.
+pub(super) fn decided(checked: &mut Checked, planned: Result<impl Decision + 'static, ActionError>) -> Examination {
+    match planned {
+        Ok(decision) => Examination { decision: Some(Arc::new(decision)), ..Examination::default() },
+        Err(error) => {
+            checked.block(blockers_of(error));
+            Examination::default()
+        }
+    }
+}
+
+/// Like [`decided`], for a plan with a transition.
 pub(super) fn examined<D: Decision + 'static>(
     checked: &mut Checked,
     planned: Result<D, ActionError>,
@@ -80,10 +91,7 @@ pub(super) fn examined<D: Decision + 'static>(
 ) -> Examination {
     let decision = match planned {
         Ok(decision) => decision,
-        Err(error) => {
-            checked.block(blockers_of(error));
-            return Examination::default();
-        }
+        failed => return decided(checked, failed),
     };
     let transition = main(&decision);
     let findings = &mut Arc::make_mut(&mut checked.observed).findings;

@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 use super::{
     HostReader, Look, Program, RemoteError,
-    script::{disk_usage, traffic},
+    op::{RollbackTimer, TestStart},
+    script::{disk_usage, probation, traffic},
 };
 
 type Result<T> = std::result::Result<T, RemoteError>;
@@ -21,6 +22,17 @@ impl HostReader<'_> {
     /// See [`Look::DiskUsage`]; `None` if none of the directories exists.
     pub async fn disk_usage(self, dirs: Vec<PathBuf>) -> Result<Option<disk_usage::DiskUsage>> {
         Ok(disk_usage::parse(&self.ok(&Look::DiskUsage { dirs }).await?.text()))
+    }
+
+    /// `None` if the process has ended.
+    pub async fn test_start(self, test: TestStart) -> Result<Option<probation::TestResult>> {
+        Ok(self.find(&Look::TestStart(Box::new(test))).await?.map(|out| probation::parse(&out.text())))
+    }
+
+    /// The files that a running [`RollbackTimer`] is going to restore.
+    pub async fn unconfirmed_files(self) -> Result<Vec<PathBuf>> {
+        let list = self.lossy_text(RollbackTimer::PENDING.as_ref()).await?.unwrap_or_default();
+        Ok(list.lines().map(PathBuf::from).collect())
     }
 
     /// See [`Look::KubeadmManifest`]; `None` if kubeadm cannot generate it.

@@ -83,9 +83,12 @@ pub enum Command {
     Check(CheckArgs),
     /// Fix the problems that `check` finds, with the least possible loss
     Repair(super::RepairArgs),
-    /// Compare the configuration of the hosts
+    /// Show, compare and change the settings of the components
     #[command(subcommand)]
     Config(super::ConfigCommand),
+    /// Encrypt Secrets at rest, and replace their key
+    #[command(subcommand)]
+    Encryption(super::EncryptionCommand),
     /// Preview the commands, diffs and rollback of `apply` (dry run)
     Plan(PlanArgs),
     /// Add, replace and remove masters to match the cluster file

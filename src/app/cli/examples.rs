@@ -56,7 +56,19 @@ pub(super) fn of(command: &str, group: Option<&str>) -> String {
             example(trs!("Find the cause of an outage, and fix it step by step"), "repair root@10.0.0.11"),
             example(trs!("Preview the change"), "repair prod --dry-run"),
         ],
-        "config" => vec![example(trs!("See what has changed since the cluster worked"), "config diff prod")],
+        "config" => vec![
+            example(trs!("See what has changed since the cluster worked"), "config diff prod"),
+            example(trs!("Show one setting on all hosts"), "config get prod kubelet.maxPods"),
+            example(trs!("Change two settings"), "config set prod apiserver.event-ttl=2h kubelet.maxPods=200"),
+            example(trs!("Turn on audit logging"), "config set prod --preset audit"),
+            example(trs!("Return to the default"), "config unset prod apiserver.event-ttl"),
+            example(trs!("Keep manual edits through the next upgrade"), "config adopt prod"),
+        ],
+        "encryption" => vec![
+            example(trs!("Encrypt Secrets at rest"), "encryption enable prod"),
+            example(trs!("Replace the encryption key"), "encryption rotate prod"),
+            example(trs!("Count the Secrets under each key"), "encryption status prod"),
+        ],
         "defrag" => vec![
             example(trs!("Defragment the members that need it"), "defrag prod"),
             example(trs!("Preview the change"), "defrag prod --all --dry-run"),

@@ -22,7 +22,7 @@ pub mod usage;
 
 pub use args::*;
 pub use backup::BackupArgs;
-pub use config::{ConfigCommand, DiffArgs, DiffFormat};
+pub use config::{ConfigCommand, EncryptionCommand, ReadArgs, ReadFormat};
 pub use defrag::DefragArgs;
 pub use groups::GroupArgs;
 pub use identity::{CaCommand, SanCommand, TargetArgs};

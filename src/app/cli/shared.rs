@@ -28,6 +28,8 @@ impl Command {
             Self::Renew(args) => args.task(),
             Self::San(command) => Task::whole(command.goal()),
             Self::Ca(command) => Task::whole(command.goal()),
+            Self::Config(command) => Task::whole(command.goal()?.ok()?),
+            Self::Encryption(command) if command.mode().target().is_some() => Task::whole(command.goal()),
             Self::Defrag(args) => args.task(),
             Self::Repair(args) => args.task(),
             Self::Restore(args) => args.task(),
@@ -47,6 +49,8 @@ impl Command {
             | Self::Practice(PracticeArgs { run, .. }) => Some(run),
             Self::San(command) => Some(&command.target().run),
             Self::Ca(command) => Some(&command.target().run),
+            Self::Config(command) => Some(&command.mode().target()?.run),
+            Self::Encryption(command) => Some(&command.mode().target()?.run),
             _ => self.change_args().map(|args| &args.apply.run),
         }
     }

@@ -12,7 +12,7 @@ use crate::{
     app::{
         address,
         cli::{
-            ApplyArgs, BackupArgs, Cli, Command, ConfigCommand, DiffArgs, DiffFormat, OnFailure, Output, PlanArgs,
+            ApplyArgs, BackupArgs, Cli, Command, ConfigCommand, EncryptionCommand, OnFailure, Output, PlanArgs,
             PracticeArgs, RenewArgs, ReportArgs, TargetArgs, UndoArgs,
         },
         exit::{BAD_INPUT, Code, bad_input},
@@ -44,11 +44,12 @@ pub async fn dispatch(cli: Cli) -> Code {
     let printing = Printing::of(&command);
     // JSON is never translated.
     let is_json = printing.is_json()
-        || matches!(
-            command,
-            Command::Report(ReportArgs { output: Output::Json, .. })
-                | Command::Config(ConfigCommand::Diff(DiffArgs { output: DiffFormat::Json, .. }))
-        );
+        || match &command {
+            Command::Report(args) => args.output == Output::Json,
+            Command::Config(command) => command.mode().is_json(),
+            Command::Encryption(command) => command.mode().is_json(),
+            _ => false,
+        };
     if is_json {
         lang::choose(lang::Lang::English);
     }
@@ -74,7 +75,11 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         Command::Replace(args) => &args.common.apply.file,
         Command::San(command) => &command.target().file,
         Command::Ca(command) => &command.target().file,
-        Command::Config(ConfigCommand::Diff(args)) => &args.file,
+        Command::Config(command) => {
+            command.goal().transpose().map_err(|why| console.bad_input(why))?;
+            command.mode().file()
+        }
+        Command::Encryption(command) => command.mode().file(),
         Command::Defrag(args) => &args.file,
         Command::Repair(args) => &args.file,
         Command::Restore(args) => &args.file,
@@ -200,11 +205,26 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
             Ok(console.end(plan::plan(run, &task, console).await))
         }
         Command::Backup(args) => backup::run(hosts, &args, theme, console).await,
-        Command::Config(ConfigCommand::Diff(args)) => config::diff(hosts, &args).await,
+        Command::Config(ConfigCommand::Diff(args)) => Ok(config::diff(hosts, &args).await),
+        Command::Config(ConfigCommand::Get { read, keys }) => Ok(config::get(hosts, &read, &keys).await),
+        Command::Encryption(EncryptionCommand::Status(args)) => Ok(config::encryption_status(hosts, &args).await),
+        Command::Config(ref own) => run_task_of(&command, own.mode().target(), hosts, theme, console).await,
+        Command::Encryption(ref own) => run_task_of(&command, own.mode().target(), hosts, theme, console).await,
         Command::Check(args) => check::run(hosts, &args, console).await,
         // Handled above: these commands have no cluster file.
         Command::Practice(_) | Command::Replay(_) | Command::Approve(_) => Err(BAD_INPUT),
     }
+}
+
+async fn run_task_of(
+    command: &Command,
+    args: Option<&TargetArgs>,
+    hosts: &Hosts,
+    theme: Theme,
+    console: &Console,
+) -> Code {
+    let (task, args) = command.task().zip(args).ok_or(BAD_INPUT)?;
+    run_whole(hosts, task.goal, args, theme, console).await
 }
 
 async fn run_whole(hosts: &Hosts, goal: Goal, args: &TargetArgs, theme: Theme, console: &Console) -> Code {

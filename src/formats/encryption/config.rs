@@ -12,7 +12,7 @@ use crate::formats::yaml;
 /// The default is an apiserver without encryption. It has no `Debug`, because it holds keys.
 #[derive(Clone, Default)]
 pub struct EncryptionConfig {
-    document: Value,
+    pub(super) document: Value,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,8 +24,8 @@ pub enum Readability {
 }
 
 /// An entry of `resources` that applies to a resource.
-struct Rule<'a> {
-    index: usize,
+pub(super) struct Rule<'a> {
+    pub index: usize,
     pattern: &'a str,
     how: Match,
     providers: &'a [Value],
@@ -44,7 +44,7 @@ impl EncryptionConfig {
         (document["kind"].as_str()?.starts_with(KIND) && document["resources"].is_array()).then_some(Self { document })
     }
 
-    fn rules_for(&self, resource: &Resource, sample: &Sample) -> Vec<Rule<'_>> {
+    pub(super) fn rules_for(&self, resource: &Resource, sample: &Sample) -> Vec<Rule<'_>> {
         let mut rules = Vec::new();
         for (index, entry) in list(&self.document["resources"]).iter().enumerate() {
             let providers = list(&entry["providers"]);

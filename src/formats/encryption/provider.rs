@@ -107,7 +107,7 @@ fn starts_an_object(block: Block) -> bool {
 }
 
 impl Cipher {
-    fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::AesCbc => "aescbc",
             Self::AesGcm => "aesgcm",

@@ -39,6 +39,26 @@ pub(super) enum Match {
 }
 
 impl Resource {
+    pub fn secrets() -> Self {
+        Self { name: "secrets".into(), group: Some(String::new()) }
+    }
+
+    /// The directories below etcd's prefix that can hold the resource with this name in an `EncryptionConfiguration`. There are none
+    /// for a wildcard, and for the few built-in resources that are stored under another name.
+    pub fn directories(pattern: &str) -> Vec<String> {
+        const RENAMED: [&str; 6] =
+            ["services", "endpoints", "nodes", "replicationcontrollers", "ingresses", "podsecuritypolicies"];
+        let (name, group) = pattern.split_once('.').unwrap_or((pattern, ""));
+        let is_builtin = !group.contains('.') || group.ends_with(".k8s.io");
+        if pattern.contains('*') || (is_builtin && RENAMED.contains(&name)) {
+            return Vec::new();
+        }
+        [is_builtin.then(|| name.to_owned()), group.contains('.').then(|| format!("{group}/{name}"))]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
     /// Returns `None` for a key that is not an API object. `prefix` is the value of `--etcd-prefix`.
     pub fn of_key(key: &str, prefix: &str) -> Option<Self> {
         let below = key.trim_start_matches('/').strip_prefix(prefix.trim_matches('/'))?;

@@ -39,18 +39,23 @@ pub enum Requests {
     Unknown,
 }
 
+/// The whole HTTP response from the metrics port of a host's kube-proxy.
+pub async fn ask_proxy(remote: &Reader, host: &HostName, path: &str) -> Option<Vec<u8>> {
+    let ask = async {
+        let port = Target { address: Ipv4Addr::LOCALHOST.into(), port: PROXY_METRICS };
+        let mut stream = remote.dial(host, port).await.ok()?;
+        stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).await.ok()?;
+        stream.flush().await.ok()?;
+        let mut answer = Vec::new();
+        stream.take(MOST).read_to_end(&mut answer).await.ok()?;
+        Some(answer)
+    };
+    timeout(tls::DEADLINE, ask).await.ok().flatten()
+}
+
 impl Requests {
     pub async fn of_proxy(remote: &Reader, host: &HostName, endpoint: &ApiEndpoint) -> Self {
-        let ask = async {
-            let port = Target { address: Ipv4Addr::LOCALHOST.into(), port: PROXY_METRICS };
-            let mut stream = remote.dial(host, port).await.ok()?;
-            stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await.ok()?;
-            stream.flush().await.ok()?;
-            let mut answer = Vec::new();
-            stream.take(MOST).read_to_end(&mut answer).await.ok()?;
-            Some(answer)
-        };
-        let answer = timeout(tls::DEADLINE, ask).await.ok().flatten();
+        let answer = ask_proxy(remote, host, "/metrics").await;
         answer.map_or(Self::Unknown, |metrics| Self::count(&metrics, endpoint))
     }
 

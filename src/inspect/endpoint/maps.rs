@@ -1,14 +1,15 @@
-//! The ConfigMaps in which kubeadm keeps the endpoint.
+//! The ConfigMaps in which kubeadm keeps the endpoint and its other settings.
 
 use futures::future::try_join_all;
 
 use crate::{
     cluster::ApiEndpoint,
     formats::kubeadm_config::value_of,
+    inspect::kubeadm::Settings,
     remote::kube::{KubeError, KubeLook, LastChange},
 };
 
-/// A ConfigMap, its entry with a YAML text, and the key there that has the endpoint.
+/// A ConfigMap, its entry with a YAML text, and the key there that has the endpoint, if any does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ApiMap {
     pub namespace: &'static str,
@@ -38,6 +39,28 @@ impl ApiMap {
         Self { namespace: "kube-system", name: "kube-proxy", entry: "kubeconfig.conf", key: "server" };
     /// `kubeadm join` connects to this endpoint, whatever address it was given.
     pub const INFO: Self = Self { namespace: "kube-public", name: "cluster-info", entry: "kubeconfig", key: "server" };
+
+    pub const PROXY_SETTINGS: Self = Self { entry: "config.conf", key: "", ..Self::PROXY };
+
+    /// The ConfigMap from which kubeadm writes kubelet's configuration. Before 1.24, it has the version in its name.
+    pub async fn of_kubelet(api: &KubeLook, settings: &Settings) -> Result<Option<MapSeen>, KubeError> {
+        const NAMES: [&str; 8] = [
+            "kubelet-config",
+            "kubelet-config-1.23",
+            "kubelet-config-1.22",
+            "kubelet-config-1.21",
+            "kubelet-config-1.20",
+            "kubelet-config-1.19",
+            "kubelet-config-1.18",
+            "kubelet-config-1.17",
+        ];
+        for name in NAMES.into_iter().filter(|name| settings.kubelet_maps().iter().any(|own| own == name)) {
+            if let Some(seen) = (Self { name, entry: "kubelet", key: "", ..Self::SETTINGS }).read(api).await? {
+                return Ok(Some(seen));
+            }
+        }
+        Ok(None)
+    }
 
     /// Path in the API.
     pub fn path(self) -> String {

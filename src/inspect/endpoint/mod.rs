@@ -6,6 +6,7 @@ mod maps;
 mod read;
 mod single;
 
+pub(super) use clients::ask_proxy;
 pub use clients::{Requests, proxy_has_old_hosts};
 pub use maps::{ApiMap, MapSeen};
 pub use read::{Endpoints, MapUse, Reached, reach_from, served_to};

@@ -128,6 +128,7 @@ codes! {
     KubeadmEtcd = "kubeadm.etcd-not-copyable",
     KubeadmAdmins = "kubeadm.no-admin-binding",
     KubeadmPhases = "kubeadm.phases-missing",
+    KubeadmPatches = "kubeadm.patches",
     KubeadmPodDiffers = "kubeadm.manifest-differs",
     KubeadmPodUnknown = "kubeadm.manifest-unknown",
 
@@ -228,6 +229,7 @@ codes! {
     FileNotMounted = "file.not-mounted",
     FileDenied = "file.permission-denied",
     FileNotLoaded = "file.not-loaded",
+    SettingRefused = "setting.refused",
     SettingWrong = "setting.wrong",
     HostPodsFail = "host.pods-fail",
     CniPluginMissing = "cni.plugin-missing",

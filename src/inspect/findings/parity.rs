@@ -1,10 +1,13 @@
 //! Findings about differences between the masters, and about what a new one cannot get from them.
 
+use std::collections::BTreeMap;
+
 use super::{Code, View, names};
 use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
         Finding, Severity, Subject,
+        kubeadm::PATCHES,
         parity::{Need, Parity, Why},
     },
     remote::clean,
@@ -47,6 +50,7 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
             fix,
         );
     }
+    check_edits(view, parity);
     let Some(model) = parity.model.as_ref().filter(|_| !new.is_empty()) else { return };
     for (node, outlook) in new.iter().filter_map(|node| Some((node, parity.new.get(&node.name)?))) {
         view.found.borrow_mut().extend(outlook.needs.iter().map(|need| need_blocker(node, model, need)));
@@ -62,22 +66,38 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
             tr!("Restore it in {dir}.", dir = view.cluster.layout(model).kube.manifests.display()),
         );
     }
+}
+
+/// Reports the settings that an upgrade would lose.
+fn check_edits(view: &View<'_>, parity: &Parity) {
+    let words = |all: &BTreeMap<&str, Vec<String>>| {
+        all.iter()
+            .map(|(component, names)| format!("{component} ({})", names.join(", ")))
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
     if !parity.by_hand.is_empty() {
-        let settings = parity.by_hand.iter().map(|(component, names)| format!("{component} ({})", names.join(", ")));
-        view.on(None).warn(
-            Code::KubeadmPodDiffers,
-            tr!(
-                "`kubeadm upgrade` would revert these settings: {settings}",
-                settings = settings.collect::<Vec<_>>().join(", ")
-            ),
+        let finding = Finding::block(
+            None,
+            tr!("`kubeadm upgrade` would revert these settings: {settings}", settings = words(&parity.by_hand)),
             trs!(
                 "These settings come from manual edits or patches, and new masters inherit them. However, an \
                  upgrade regenerates the files from kubeadm's ConfigMaps."
             ),
-            trs!(
-                "Before the next upgrade, add them to the ConfigMaps kubeadm-config (`extraArgs`, \
-                 `extraVolumes`) and kubelet-config, or pass your `--patches` to the upgrade."
+            tr!(
+                "Run `banister config adopt {cluster}` to keep them. It restarts nothing.",
+                cluster = view.cluster.argument()
             ),
+        );
+        view.found.borrow_mut().push(Finding { code: Code::KubeadmPodDiffers, severity: Severity::Warn, ..finding });
+    }
+    if !parity.patched.is_empty() {
+        view.on(None).add(
+            Code::KubeadmPatches,
+            Severity::Info,
+            tr!("only patches keep these settings: {settings}", settings = words(&parity.patched)),
+            trs!("kubeadm does not remember the directory of its patches."),
+            tr!("Add `--patches {dir}` to each `kubeadm upgrade`.", dir = PATCHES),
         );
     }
 }

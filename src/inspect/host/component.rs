@@ -119,7 +119,8 @@ impl From<Process> for Component {
     }
 }
 
-fn flags_of(program: Program, args: &[String], variables: BTreeMap<String, String>) -> Flags {
+/// The flags that a program gets from its arguments and its environment.
+pub fn flags_of(program: Program, args: &[String], variables: BTreeMap<String, String>) -> Flags {
     let mut flags = flags::flags(args);
     if program != Program::Etcd {
         return flags;

@@ -25,7 +25,7 @@ mod units;
 
 pub use certificates::{certificates_of, is_rotated};
 pub use collect::inspect_host;
-pub use component::{Component, FlagSource, Running, UnitSettings};
+pub use component::{Component, FlagSource, Running, UnitSettings, flags_of};
 pub(super) use components::read_config_file;
 pub use components::{Components, POD_PROGRAMS, read_running};
 pub(super) use control_plane::Presence;
@@ -38,7 +38,7 @@ pub use loads::{Holds, Loads};
 #[cfg(test)]
 pub(super) use looks::facts_op;
 pub(super) use looks::{CNI_BINARIES, needed_programs, usual_looks};
-pub(super) use manifests::container_words;
+pub use manifests::container_words;
 pub use manifests::{Manifests, StaticPod};
 pub use mounts::{ContainerPath, Mounts};
 pub use runs::Runs;

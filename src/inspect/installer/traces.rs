@@ -39,7 +39,7 @@ impl Installer {
         if inventory.members(&[Self::Kubeasz.masters()]).is_empty() { Self::Kubespray } else { Self::Kubeasz }
     }
 
-    pub(super) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Kubespray => "kubespray",
             Self::Kubeasz => "kubeasz",

@@ -5,32 +5,33 @@ use std::{collections::BTreeSet, path::Path};
 use serde_json::{Value, json};
 
 use super::{
-    Settings,
+    EditKind, ManualEdit, Settings,
+    edits::add,
     pods::{is_compared_flag, is_system_mount},
 };
 use crate::{
-    formats::{flags::flags, yaml},
-    inspect::StaticPod,
-    remote::clean,
+    formats::{
+        flags::{flags, values_of},
+        yaml,
+    },
+    inspect::{ContainerPath, StaticPod, container_words},
 };
 
 /// A manifest, and what kubeadm would make of it.
 struct Comparison {
     manifest: Value,
-    /// Names of the flags, mounts and other fields that differ.
-    names: Vec<String>,
+    edits: Vec<ManualEdit>,
 }
 
 impl Settings {
-    /// What a manifest has that kubeadm would not write again. Only names: the value of a flag can be a secret.
-    pub fn unknown_in(&self, manifest: &str, api_port: u16) -> Vec<String> {
-        let names = self.compare(manifest, api_port).map(|plain| plain.names).unwrap_or_default();
-        names.iter().map(|name| clean::line(name)).collect()
+    /// What a manifest has that kubeadm would not write again.
+    pub fn edits_in(&self, manifest: &str, api_port: u16) -> Vec<ManualEdit> {
+        self.compare(manifest, api_port).map(|plain| plain.edits).unwrap_or_default()
     }
 
     /// A manifest without and with those settings, for a diff. `None` if it has none.
     pub fn plain_and_whole(&self, manifest: &str, api_port: u16) -> Option<(String, String)> {
-        let plain = self.compare(manifest, api_port).filter(|plain| !plain.names.is_empty())?;
+        let plain = self.compare(manifest, api_port).filter(|plain| !plain.edits.is_empty())?;
         let whole: Value = yaml::parse(manifest).ok()?;
         serde_yaml::to_string(&plain.manifest).ok().zip(serde_yaml::to_string(&whole).ok())
     }
@@ -38,7 +39,7 @@ impl Settings {
     fn compare(&self, text: &str, api_port: u16) -> Option<Comparison> {
         let running = StaticPod::parse(text).ok()?;
         let planned = self.pod(&running, api_port);
-        let mut plain = Comparison { manifest: yaml::parse(text).ok()?, names: Vec::new() };
+        let mut plain = Comparison { manifest: yaml::parse(text).ok()?, edits: Vec::new() };
         plain.keep_main_container(&running)?;
         plain.reset_flags(&running, &planned)?;
         plain.reset_mounts(&running, &planned)?;
@@ -54,13 +55,21 @@ impl Comparison {
 
     fn keep_main_container(&mut self, running: &StaticPod) -> Option<()> {
         let spec = self.manifest.get_mut("spec")?.as_object_mut()?;
-        let mut others = spec.remove("initContainers").and_then(|list| list.as_array().cloned()).unwrap_or_default();
+        let volumes = spec.get("volumes").and_then(Value::as_array).cloned().unwrap_or_default();
+        let first = spec.remove("initContainers").unwrap_or_default();
         let containers = spec.get_mut("containers")?.as_array_mut()?;
         let main = containers.remove(containers.iter().position(|c| c["image"] == running.image.as_str())?);
-        others.append(containers);
-        containers.push(main);
-        let name = |container: &Value| tr!("container {name}", name = container["name"].as_str().unwrap_or_default());
-        self.names.extend(others.iter().map(name));
+        let mounts = |container: &Value, volume: &Value| {
+            container["volumeMounts"].as_array().into_iter().flatten().any(|mount| mount["name"] == volume["name"])
+        };
+        let first = first.as_array().into_iter().flatten().map(|one| (one, add("/spec/initContainers", &first)));
+        for (other, operation) in first.chain(containers.iter().map(|one| (one, add("/spec/containers/-", one)))) {
+            let own = volumes.iter().filter(|volume| mounts(other, volume) && !mounts(&main, volume));
+            let patch = own.map(|volume| add("/spec/volumes/-", volume)).chain([operation]).collect();
+            let name = tr!("container {name}", name = other["name"].as_str().unwrap_or_default());
+            self.edits.push(ManualEdit::new(&name, EditKind::Other, patch));
+        }
+        *containers = vec![main];
         Some(())
     }
 
@@ -71,6 +80,17 @@ impl Comparison {
         let names: BTreeSet<_> = running.flags.keys().chain(planned.flags.keys()).collect();
         let differs = |name: &&String| is_known(name) && compared(running, name) != compared(planned, name);
         let changed: Vec<_> = names.into_iter().filter(differs).collect();
+        let words = container_words(self.manifest.pointer("/spec/containers/0")?);
+        for name in &changed {
+            let values: Vec<_> = values_of(&words, name).map(str::to_owned).collect();
+            let append = |value| add("/spec/containers/0/command/-", &format!("--{name}={value}").into());
+            let patch = values.iter().map(append).collect();
+            self.edits.push(ManualEdit::new(
+                &format!("--{name}"),
+                EditKind::Flag { name: (*name).clone(), values },
+                patch,
+            ));
+        }
         let command = self.container()?.get_mut("command")?.as_array_mut()?;
         for name in &changed {
             let is_it = |word: &Value| flags(&[word.as_str().unwrap_or_default().to_owned()]).contains_key(*name);
@@ -80,15 +100,33 @@ impl Comparison {
                 command.insert(at, format!("--{name}={value}").into());
             }
         }
-        self.names.extend(changed.iter().map(|name| format!("--{name}")));
         Some(())
     }
 
+    fn mount_edit(&self, running: &StaticPod, inside: &Path) -> ManualEdit {
+        let spec = &self.manifest["spec"];
+        let mut mounts = spec["containers"][0]["volumeMounts"].as_array().into_iter().flatten();
+        let mount = mounts.find(|mount| mount["mountPath"].as_str().map(Path::new) == Some(inside));
+        let both = mount.and_then(|mount| {
+            Some((mount, spec["volumes"].as_array()?.iter().find(|one| one["name"] == mount["name"])?))
+        });
+        let patch = both.iter().flat_map(|(mount, volume)| {
+            [add("/spec/volumes/-", volume), add("/spec/containers/0/volumeMounts/-", mount)]
+        });
+        let volume = both.map(|(mount, volume)| {
+            let on_host = ContainerPath::new(inside).and_then(|path| running.mounts.on_host(&path));
+            let kind = volume["hostPath"]["type"].as_str().unwrap_or_default();
+            json!({ "hostPath": on_host, "mountPath": inside, "pathType": kind, "readOnly": mount["readOnly"] == true })
+        });
+        let kind = EditKind::Mount { inside: inside.display().to_string(), volume };
+        ManualEdit::new(&tr!("mount {path}", path = inside.display()), kind, patch.collect())
+    }
+
     fn reset_mounts(&mut self, running: &StaticPod, planned: &StaticPod) -> Option<()> {
-        let differing =
-            running.mounts.differing(&planned.mounts).into_iter().map(crate::inspect::ContainerPath::inside);
+        let differing = running.mounts.differing(&planned.mounts).into_iter().map(ContainerPath::inside);
         let changed: Vec<_> = differing.filter(|path| !is_system_mount(running, path)).collect();
-        self.names.extend(changed.iter().map(|path| tr!("mount {path}", path = path.display())));
+        let edits: Vec<_> = changed.iter().map(|path| self.mount_edit(running, path)).collect();
+        self.edits.extend(edits);
         let is_changed =
             |mount: &Value| changed.iter().any(|path| mount["mountPath"].as_str().map(Path::new) == Some(*path));
         let mut kept = Vec::new();
@@ -104,7 +142,8 @@ impl Comparison {
 
     /// Resets the fields that patches change most often.
     fn reset_fields(&mut self, settings: &Settings, running: &StaticPod, planned: &StaticPod) -> Option<()> {
-        let mut names = Vec::new();
+        let mut edits = Vec::new();
+        let other = |name: &str, patch| ManualEdit::new(name, EditKind::Other, patch);
         let container = self.container()?;
         // An upgrade changes the tag anyway.
         if running
@@ -115,7 +154,8 @@ impl Comparison {
             .is_some_and(|(name, _)| name != planned.image)
         {
             container.insert("image".into(), format!("{}:{}", planned.image, running.version).into());
-            names.push(trs!("image").to_owned());
+            // A patch would pin the version.
+            edits.push(other(trs!("image"), Vec::new()));
         }
         let cpu = match running.component.as_str() {
             "kube-apiserver" => "250m",
@@ -126,18 +166,19 @@ impl Comparison {
             let is_usual = |(name, value): (&String, &Value)| *value == if name == "cpu" { cpu } else { "100Mi" };
             if !resources["limits"].is_null() || !resources["requests"].as_object().into_iter().flatten().all(is_usual)
             {
+                edits.push(other("resources", vec![add("/spec/containers/0/resources", resources)]));
                 *resources = json!({ "requests": { "cpu": cpu } });
-                names.push("resources".to_owned());
             }
         }
         if let Some(variables) = container.get_mut("env").and_then(Value::as_array_mut) {
             let extra = settings.section(&running.component)["extraEnvs"].as_array();
+            let all = add("/spec/containers/0/env", &variables.clone().into());
             variables.retain(|variable| {
                 let name = variable["name"].as_str().unwrap_or_default();
                 // kubeadm passes on those of its own environment.
                 let is_known =
                     name.to_lowercase().ends_with("_proxy") || extra.is_some_and(|all| all.contains(variable));
-                names.extend((!is_known).then(|| format!("${name}")));
+                edits.extend((!is_known).then(|| other(&format!("${name}"), vec![all.clone()])));
                 is_known
             });
         }
@@ -146,14 +187,21 @@ impl Comparison {
             if let Some(entries) =
                 self.manifest.pointer_mut(&format!("/metadata/{field}")).and_then(Value::as_object_mut)
             {
-                let before = entries.len();
+                let before = entries.clone();
                 entries.retain(|key, _| {
                     key.starts_with("scheduler.alpha.") || usual.iter().any(|start| key.starts_with(start))
                 });
-                names.extend((entries.len() < before).then(|| field.to_owned()));
+                let pointer = |key: &str| format!("/metadata/{field}/{}", key.replace('~', "~0").replace('/', "~1"));
+                let own = before.iter().filter(|(key, _)| !entries.contains_key(*key));
+                let mut patch: Vec<_> = own.map(|(key, value)| add(&pointer(key), value)).collect();
+                if !patch.is_empty() {
+                    // A patch cannot add to a map that kubeadm does not write.
+                    patch.splice(0..0, entries.is_empty().then(|| add(&format!("/metadata/{field}"), &json!({}))));
+                    edits.push(other(field, patch));
+                }
             }
         }
-        self.names.extend(names);
+        self.edits.extend(edits);
         Some(())
     }
 }

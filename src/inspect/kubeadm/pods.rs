@@ -14,7 +14,7 @@ use super::{
     settings::{Settings, text},
 };
 use crate::{
-    formats::flags::flags,
+    formats::{flags::flags, yaml_edit::field},
     inspect::StaticPod,
     remote::{clean, script::processes::Program},
 };
@@ -113,6 +113,16 @@ impl Defaults {
     }
 }
 
+/// The path of a component's section in the `ClusterConfiguration`.
+pub fn section_of(component: &str) -> &'static [&'static str] {
+    match component {
+        APISERVER => &["apiServer"],
+        CONTROLLER_MANAGER => &["controllerManager"],
+        SCHEDULER => &["scheduler"],
+        _ => &["etcd", "local"],
+    }
+}
+
 impl Settings {
     /// The setting at a JSON pointer, or kubeadm's default.
     pub(super) fn or<'a>(&'a self, pointer: &str, default: &'a str) -> &'a str {
@@ -120,16 +130,31 @@ impl Settings {
     }
 
     pub(super) fn section(&self, component: &str) -> &Value {
-        match component {
-            APISERVER => &self.all["apiServer"],
-            CONTROLLER_MANAGER => &self.all["controllerManager"],
-            SCHEDULER => &self.all["scheduler"],
-            _ => &self.all["etcd"]["local"],
-        }
+        field(&self.all, section_of(component))
+    }
+
+    /// The value that kubeadm gives a flag unless `extraArgs` has one.
+    pub fn default_flag(&self, program: Program, name: &str, api_port: u16) -> Option<String> {
+        let versioned = VERSIONED_FLAGS
+            .iter()
+            .find(|(flag, _)| program == Program::Etcd && *flag == name && name == "listen-metrics-urls");
+        flags(&self.defaults(program.name(), api_port).words)
+            .remove(name)
+            .or(versioned.map(|(_, value)| (*value).to_owned()))
+    }
+
+    /// Whether kubeadm mounts a path without an entry in `extraVolumes`.
+    pub fn mounts_by_default(&self, program: Program, path: &str) -> bool {
+        is_trust_store(path.as_ref()) || self.defaults(program.name(), 0).volumes.values().any(|own| own == path)
+    }
+
+    /// Whether kubeadm generates the manifest of a program. It does not for an external etcd.
+    pub fn generates(&self, program: Program) -> bool {
+        CONTROL_PLANE.contains(&program) || (program == Program::Etcd && self.all["etcd"]["external"].is_null())
     }
 
     /// Names and values. They are a list since v1beta4, and a map before.
-    fn extra_args(&self, component: &str) -> Vec<(&str, &str)> {
+    pub fn extra_args(&self, component: &str) -> Vec<(&str, &str)> {
         let args = &self.section(component)["extraArgs"];
         let list = args.as_array().into_iter().flatten().filter_map(|arg| Some((arg["name"].as_str()?, &arg["value"])));
         let map = args.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value));

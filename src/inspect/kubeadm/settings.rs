@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::{
     formats::{secrets::Masking, yaml},
+    inspect::endpoint::ApiMap,
     remote::{
         Reader,
         kube::{Definition, KubeError, KubeLook},
@@ -31,7 +32,7 @@ impl Settings {
         Ok(found["data"]["ClusterConfiguration"].as_str().and_then(Self::parse))
     }
 
-    pub(in crate::inspect) fn parse(configuration: &str) -> Option<Self> {
+    pub fn parse(configuration: &str) -> Option<Self> {
         let all: Value = yaml::parse(configuration).ok()?;
         let value = |key: &str| text(&all[key]).map(str::to_owned);
         Some(Self { api_version: value("apiVersion")?, endpoint: value("controlPlaneEndpoint"), all })
@@ -88,12 +89,7 @@ impl Settings {
 
 /// Text of the configuration file that kubeadm gives to each kubelet.
 pub async fn kubelet_config(api: &KubeLook, settings: &Settings) -> Result<Option<String>, KubeError> {
-    for name in settings.kubelet_maps() {
-        if let Some(found) = api.find(&format!("/api/v1/namespaces/kube-system/configmaps/{name}")).await? {
-            return Ok(found["data"]["kubelet"].as_str().map(str::to_owned));
-        }
-    }
-    Ok(None)
+    Ok(ApiMap::of_kubelet(api, settings).await?.map(|seen| seen.text))
 }
 
 /// The objects that kubeadm generates for `coredns` or `kube-proxy`. `None` if it cannot.

@@ -37,7 +37,7 @@ const PROVIDER_ID: &str = "provider-id";
 const NODE_LABELS: &str = "node-labels";
 const KUBELET: &str = "kubelet";
 /// The configuration file that kubeadm writes for kubelet.
-pub(super) const KUBEADM_CONFIG: &str = "/var/lib/kubelet/config.yaml";
+pub const KUBEADM_CONFIG: &str = "/var/lib/kubelet/config.yaml";
 
 /// The files of a new master, in the order in which it needs them.
 #[derive(Debug, Clone, Default)]

@@ -17,7 +17,7 @@ mod setup;
 mod summary;
 mod wanted;
 
-pub use blueprint::Blueprint;
+pub use blueprint::{Blueprint, KUBEADM_CONFIG};
 pub use compare::{Difference, differences};
 pub use kubelet::changed_settings;
 pub use needs::{Need, Why};

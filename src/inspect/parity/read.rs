@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    Blueprint, Difference, Need, Setup, changed_settings, differences,
+    Blueprint, Difference, KUBEADM_CONFIG, Need, Setup, differences,
     setup::{blanking, staying},
 };
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
     formats::flags::Flags,
     inspect::{
         Observed, POD_PROGRAMS,
-        kubeadm::{Settings, kubelet_config},
+        kubeadm::{ManualEdit, Settings, kubelet_config},
     },
     pki::San,
     remote::{Reader, RemoteError, etcd::Member, kube::KubeLook, script::processes::Program},
@@ -25,8 +25,10 @@ pub struct Parity {
     /// The master that new masters of kubeadm follow: of the healthy ones, that which is most like the others.
     pub model: Option<HostName>,
     pub new: BTreeMap<HostName, Outlook>,
-    /// The settings of that master that kubeadm does not know, by component.
+    /// The names of the masters' settings that kubeadm does not know, by component.
     pub by_hand: BTreeMap<&'static str, Vec<String>>,
+    /// The same for those that the patches of `config adopt` keep.
+    pub patched: BTreeMap<&'static str, Vec<String>>,
     /// Text of kubelet's configuration file, as kubeadm writes it.
     pub plain_kubelet: Option<String>,
 }
@@ -51,31 +53,37 @@ pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: 
     let new = cluster.masters.target().filter(is_new);
     let new: Vec<_> = new.filter(|node| can_join && observed.host(&node.name).is_some()).collect();
     let mut parity = Parity::default();
-    if new.is_empty() && staying(cluster, observed).len() < 2 {
+    if !can_join && staying(cluster, observed).len() < 2 {
         return parity;
     }
+    let stored = async {
+        let api = api.filter(|_| can_join)?;
+        let settings = Settings::read(api).await.ok()??;
+        // Without it, the step compares the file that kubeadm has written.
+        Some((kubelet_config(api, &settings).await.ok().flatten(), settings))
+    };
+    let (all, stored) = tokio::join!(Setup::read_all(cluster, remote, observed, new.is_empty()), stored);
     let mut setups = Vec::new();
-    for (host, setup) in Setup::read_all(cluster, remote, observed, new.is_empty()).await {
+    for (host, setup) in all {
         match setup {
             Ok(setup) => setups.push(setup),
             Err(error) => parity.unreadable.push((host, error)),
         }
     }
     parity.differences = differences(&setups, &blanking(cluster, observed));
+    if let Some((plain_kubelet, settings)) = stored {
+        parity.plain_kubelet = plain_kubelet;
+        for setup in &setups {
+            parity.add_edits(cluster, remote, &settings, setup).await;
+        }
+    }
     let Some(model) = choose(cluster, observed, &setups, &parity.differences).filter(|_| !new.is_empty()) else {
         return parity;
     };
-    let settings = observed.joining.settings.as_ref().and_then(|read| read.as_ref().ok()?.as_ref());
-    if let Some((settings, api)) = settings.zip(api) {
-        // Without it, the step compares the file that kubeadm has written.
-        parity.plain_kubelet = kubelet_config(api, settings).await.ok().flatten();
-        parity.by_hand = by_hand(cluster, settings, model, parity.plain_kubelet.as_deref());
-    }
     for node in new {
         match Blueprint::of(cluster, remote, observed, &setups, &model.host, node).await {
             Ok(blueprint) => {
-                let has_other_config =
-                    parity.plain_kubelet.is_none() || parity.by_hand.contains_key(Program::Kubelet.name());
+                let has_other_config = parity.plain_kubelet.is_none() || !parity.kubelet_edits(model).is_empty();
                 let path = cluster.layout(node).kube.pki.join("apiserver.crt");
                 let cert = remote.on(&node.name).cert(&path).await.ok().flatten();
                 let outlook = Outlook {
@@ -105,23 +113,30 @@ fn choose<'a>(cluster: &Cluster, observed: &Observed, setups: &'a [Setup], found
     })
 }
 
-fn by_hand(
-    cluster: &Cluster,
-    settings: &Settings,
-    model: &Setup,
-    plain_kubelet: Option<&str>,
-) -> BTreeMap<&'static str, Vec<String>> {
-    let mut found = BTreeMap::new();
-    for program in POD_PROGRAMS {
-        if let Some(file) = model.pods.get(program.name()) {
-            found.insert(program.name(), settings.unknown_in(&file.text, cluster.ports.api));
+impl Parity {
+    fn kubelet_edits(&self, setup: &Setup) -> Vec<ManualEdit> {
+        let own = setup.kubelet_config.as_ref().filter(|(path, _)| path.as_os_str() == KUBEADM_CONFIG);
+        self.plain_kubelet
+            .as_ref()
+            .zip(own)
+            .map(|(plain, (_, own))| ManualEdit::of_kubelet(plain, own))
+            .unwrap_or_default()
+    }
+
+    async fn add_edits(&mut self, cluster: &Cluster, remote: &Reader, settings: &Settings, setup: &Setup) {
+        let port = cluster.node(&setup.host).map_or(cluster.ports.api, |node| cluster.api_port(node));
+        let of_pod = |program: Program| Some((program, settings.edits_in(&setup.pods.get(program.name())?.text, port)));
+        let pods = POD_PROGRAMS.into_iter().filter(|program| settings.generates(*program)).filter_map(of_pod);
+        let all: Vec<_> = pods.chain([(Program::Kubelet, self.kubelet_edits(setup))]).collect();
+        for (program, edits) in all.into_iter().filter(|(_, edits)| !edits.is_empty()) {
+            let patch = ManualEdit::read_patch(remote, &setup.host, program).await.unwrap_or_default();
+            for edit in edits {
+                let list = if edit.is_in(&patch) { &mut self.patched } else { &mut self.by_hand };
+                let names = list.entry(program.name()).or_default();
+                if !names.contains(&edit.name) {
+                    names.push(edit.name);
+                }
+            }
         }
     }
-    if let Some((plain, (path, config))) = plain_kubelet.zip(model.kubelet_config.as_ref())
-        && path.as_os_str() == super::blueprint::KUBEADM_CONFIG
-    {
-        found.insert(Program::Kubelet.name(), changed_settings(plain, config));
-    }
-    found.retain(|_, names| !names.is_empty());
-    found
 }

@@ -10,7 +10,7 @@ use crate::{
     backups::Contents,
     cluster::HostName,
     formats::encryption::EncryptionConfig,
-    inspect::{Code, Component, Finding, Severity, Shared, SharedFlag},
+    inspect::{Code, Component, Finding, Severity, encryption::encryption_flag},
     pki::sha256_hex,
     remote::{Reader, SecretBytes},
 };
@@ -58,12 +58,11 @@ impl MasterKeys {
     /// Fails if the apiserver names an encryption config that it cannot start with.
     pub async fn read(remote: &Reader, host: &HostName, apiserver: &Component) -> Result<Self, Finding> {
         let prefix = apiserver.flag("etcd-prefix").unwrap_or(DEFAULT_PREFIX).to_owned();
-        let mut flags = SharedFlag::ALL.iter().filter(|one| one.kind == Shared::Encryption).map(|one| one.flag);
-        let Some(flag) = flags.find(|flag| apiserver.flag(flag).is_some_and(|value| !value.is_empty())) else {
+        let Some((flag, value)) = encryption_flag(apiserver) else {
             let keyring = Keyring { config: EncryptionConfig::default(), prefix };
             return Ok(Self { host: host.clone(), file: None, keyring });
         };
-        let path = apiserver.file(flag).unwrap_or_else(|| apiserver.flag(flag).unwrap_or_default().into());
+        let path = apiserver.file(flag).unwrap_or_else(|| value.into());
         let content = remote.on(host).secret(&path).await.map_err(|error| super::unread(&error))?;
         let content = content.as_ref().map_or(&[][..], SecretBytes::expose);
         let config = EncryptionConfig::parse(content).ok_or_else(|| {

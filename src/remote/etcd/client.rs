@@ -77,7 +77,7 @@ impl EtcdAccess {
 
 /// Client for etcd's API. Keeps its connections, and reconnects after a failure. Share it behind an `Arc`.
 pub struct EtcdApi {
-    remote: Reader,
+    pub(super) remote: Reader,
     pub(super) access: EtcdAccess,
     pub(super) answer_within: Duration,
     pub(super) change_within: Duration,

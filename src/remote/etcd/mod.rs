@@ -8,6 +8,7 @@ pub mod ids;
 mod look;
 mod members;
 pub mod protobuf;
+mod scan;
 mod space;
 #[cfg(test)]
 mod testing;
@@ -23,6 +24,7 @@ pub use client::{EtcdAccess, EtcdApi, EtcdLook, client_of};
 pub use error::{EtcdError, Refusal};
 pub use hash::{Hashes, MemberHash};
 pub use members::{Alarm, Differing, Member, MemberStatus, Membership};
+pub use scan::Pages;
 pub use space::TEST_KEY;
 pub use usage::{Resource, Usage};
 pub use version::Version;

@@ -13,6 +13,7 @@ mod name;
 mod objects;
 mod pages;
 mod placement;
+mod review;
 mod rollout;
 mod selector;
 #[cfg(test)]
@@ -34,3 +35,4 @@ pub use rollout::Rollout;
 pub use selector::{Labels, Selector};
 
 pub use super::Route;
+pub use review::Review;

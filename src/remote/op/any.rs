@@ -63,6 +63,10 @@ impl Op {
     pub fn stdin(&self) -> Option<SecretBytes> {
         match self {
             Self::Put(op) => op.stdin(),
+            Self::Look(Look::TestStart(test)) => {
+                let lines = test.files.iter().map(|file| data_encoding::BASE64.encode(file.expose()) + "\n");
+                Some(SecretBytes::new(lines.collect::<String>().into_bytes()))
+            }
             Self::Look(_) | Self::Do(_) => None,
         }
     }

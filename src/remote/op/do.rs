@@ -51,6 +51,9 @@ pub enum Do {
     /// Undoes [`Do::PlaceTree`]; does nothing if no tree was moved into place.
     RestoreTree { path: PathBuf, kept: PathBuf },
 
+    /// Controls the timer that rolls back an unconfirmed change of files.
+    Timer { verb: super::TimerVerb, timer: Box<super::RollbackTimer> },
+
     // ---- host --------------------------------------------------------------------------------------------------
     /// Runs one `systemctl` command on a unit.
     Systemctl { verb: UnitVerb, unit: String },
@@ -242,6 +245,7 @@ impl Do {
                 ["stop", "disable", "reset-failed"].map(|verb| format!("systemctl {verb} {unit}.service")).join(", ")
             }
             Self::Restore { part } => part.summary(),
+            Self::Timer { verb, timer } => timer.summary(*verb),
             Self::DaemonReload => "systemctl daemon-reload".into(),
             Self::SetHostname { name } => tr!("set hostname to {name}", name),
             Self::AddUser { name, .. } => tr!("create system user {name}", name),

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Do, JoinPhase, Op, Put, UnitVerb};
+use super::{Do, JoinPhase, Op, Put, TimerVerb, UnitVerb};
 use crate::remote::script::processes::Program;
 
 /// kubeadm has no setting for this directory.
@@ -108,6 +108,7 @@ impl Do {
                 let below = |path: &Path| to.join(path.strip_prefix("/").unwrap_or(path));
                 return from.iter().map(|path| Effect::Copies { path: path.clone(), to: below(path) }).collect();
             }
+            Self::Timer { verb: TimerVerb::Fire, timer } => return timer.effects(),
             Self::KubeadmJoin { phase, .. } => return phase.effects(),
             Self::RestoreBalancerFile { path, backup, .. } => {
                 let restores = Effect::Restores { path: path.clone(), backup: backup.clone() };
@@ -156,6 +157,7 @@ impl Do {
             | Self::StartBalancer { .. }
             | Self::SetNonlocalBind { .. }
             | Self::SetSysctl { .. }
+            | Self::Timer { verb: TimerVerb::Start | TimerVerb::Confirm, .. }
             | Self::Redirect { .. }
             | Self::AcquireLock { .. }
             | Self::RenewLock { .. }

@@ -81,6 +81,8 @@ pub enum Look {
     /// Prints the manifest that kubeadm would write, with a dry run in a temporary directory. `config` has no secrets. Exits
     /// with status 44 if kubeadm cannot do that.
     KubeadmManifest { program: Program, config: String },
+    /// [`parse`](crate::remote::script::probation::parse) parses the output. Exits with status 44 if the process has ended.
+    TestStart(Box<super::TestStart>),
     /// Prints the objects that kubeadm would create for an add-on. `config` has no secrets. Needs kubeadm 1.25 or later.
     KubeadmAddon { name: &'static str, config: String },
     /// Prints what kubelet needs of its host, and which of these images the runtime lacks; see
@@ -161,6 +163,7 @@ impl Look {
             | Self::KubeadmPhases
             | Self::KubeadmAddon { .. }
             | Self::KubeadmManifest { .. }
+            | Self::TestStart(_)
             | Self::DiskUsage { .. }
             | Self::Several { .. }
             | Self::Idle => 60,
@@ -205,6 +208,7 @@ impl Look {
             Self::KubeadmManifest { program, .. } => {
                 tr!("print the manifest that kubeadm generates for {name}", name = program.name())
             }
+            Self::TestStart(test) => tr!("test the settings with a temporary {name}", name = test.program.name()),
             Self::PodTraffic { .. } => trs!("send test traffic from pods").into(),
             Self::DiskUsage { dirs } => tr!("measure the disk usage of {dirs}", dirs = list(dirs)),
             Self::KubeadmPhases => trs!("list the phases that kubeadm supports").into(),

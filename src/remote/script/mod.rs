@@ -18,6 +18,7 @@ pub mod lock;
 pub mod node_setup;
 pub mod package;
 pub mod pod_log;
+pub mod probation;
 pub mod processes;
 pub mod proxy;
 pub mod redirect;

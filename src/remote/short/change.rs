@@ -117,7 +117,9 @@ impl Do {
                 format!("{} -t nat {verb} {}", redirect::tool(*old), redirect::rule(*old, *new, *port))
             }
             Self::SetNonlocalBind { .. } | Self::SetSysctl { .. } => self.summary(),
-            Self::AcquireLock { .. } | Self::RenewLock { .. } | Self::ReleaseLock { .. } => return Vec::new(),
+            Self::Timer { .. } | Self::AcquireLock { .. } | Self::RenewLock { .. } | Self::ReleaseLock { .. } => {
+                return Vec::new();
+            }
         };
         vec![line]
     }

@@ -42,6 +42,7 @@ impl Look {
                     crate::remote::script::kubeadm::manifest_phase(*program).join(" ")
                 )
             }
+            Self::TestStart(test) => format!("unshare --net /proc/{}/exe {}", test.pid, words(&test.arguments)),
             Self::PodTraffic { .. } => "sysctl net.ipv4.ip_forward; ip route; ip netns".into(),
             Self::Drops => "iptables-save -c | grep -E 'DROP|REJECT'".into(),
             Self::DiskUsage { .. } => "df -h; df -i".into(),

@@ -65,7 +65,7 @@ pub(super) async fn now(cx: &Ctx) -> Result<Vec<Finding>> {
 }
 
 /// A defect of etcd 3.5.0 to 3.5.5.
-pub(super) fn of_version(cx: &Ctx, seen: &Membership) -> Option<Finding> {
+pub fn of_version(cx: &Ctx, seen: &Membership) -> Option<Finding> {
     let statuses = seen.members.iter().flat_map(|member| &member.status);
     let mut versions = statuses.filter_map(|status| Version::parse(&status.version));
     let version = versions.find(|version| (Version(3, 5, 0)..=Version(3, 5, 5)).contains(version))?;
@@ -90,7 +90,7 @@ pub(super) fn readable_host<'d>(cx: &Ctx, db: &'d Database) -> Option<&'d HostNa
 }
 
 /// etcd writes the new file beside the old one.
-pub(super) async fn of_disks(cx: &Ctx, work: &Work, seen: &Membership) -> Result<Vec<Finding>> {
+pub async fn of_disks(cx: &Ctx, work: &Work, seen: &Membership) -> Result<Vec<Finding>> {
     let mut findings = Vec::new();
     for db in cx.observed.databases_in(seen) {
         let Some(host) = readable_host(cx, &db).filter(|_| work.open().any(|open| open.id == db.id)) else { continue };

@@ -4,6 +4,7 @@
 mod batches;
 pub mod earlier;
 pub mod faults;
+mod probation;
 mod progress;
 pub(super) mod readers;
 mod restarts;

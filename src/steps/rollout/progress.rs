@@ -1,5 +1,7 @@
 //! How far a rollout has come. It is read from the hosts, so that any machine can resume.
 
+use std::collections::BTreeMap;
+
 use futures::TryStreamExt as _;
 
 use super::{
@@ -8,7 +10,7 @@ use super::{
     readers::{is_defined_by, must_restart},
 };
 use crate::{
-    change::{FileChange, Order, Rollout},
+    change::{FileChange, Order, Proof, Rollout},
     inspect::{Runs, read_running, side_by_side, transition::ProcessId},
     steps::prelude::*,
 };
@@ -18,6 +20,9 @@ pub struct Progress {
     pub(super) rollout: Rollout,
     /// The hosts that have something to do.
     pub(super) hosts: Vec<HostProgress>,
+    /// The paths and the proofs of each host, if the rollout is on probation.
+    pub(super) files_of: BTreeMap<HostName, Vec<PathBuf>>,
+    pub(super) proofs_of: BTreeMap<HostName, Vec<Proof>>,
 }
 
 pub(super) struct HostProgress {
@@ -25,6 +30,8 @@ pub(super) struct HostProgress {
     pub files: Vec<(FileChange, FileState)>,
     /// The restarts that belong to these writes. With [`Order::WriteAllThenRestart`], a later step has most of them.
     pub restarts: HostRestarts,
+    /// The files of an earlier run that a timer on the host is going to roll back.
+    pub unconfirmed: Vec<PathBuf>,
 }
 
 pub fn changed_since(host: Option<&HostName>, path: &Path) -> Finding {
@@ -43,8 +50,16 @@ impl Progress {
         let own = files.chunk_by(|a, b| a.host == b.host).filter_map(|own| Some((cx.cluster.node(&own[0].host)?, own)));
         let reads: Vec<_> = own.map(|(node, own)| HostProgress::read(cx, step, rollout.order, node, own)).collect();
         let mut hosts: Vec<_> = side_by_side(reads).try_collect().await?;
-        hosts.retain(|host| !host.files.is_empty() || !host.restarts.names().is_empty());
-        Ok(Self { rollout, hosts })
+        hosts
+            .retain(|host| !host.files.is_empty() || !host.restarts.names().is_empty() || !host.unconfirmed.is_empty());
+        let mut progress = Self { files_of: BTreeMap::new(), proofs_of: BTreeMap::new(), rollout, hosts };
+        for change in files.iter().filter(|_| progress.rollout.order == Order::OnProbation) {
+            progress.files_of.entry(change.host.clone()).or_default().push(change.path().to_owned());
+        }
+        for proof in std::mem::take(&mut progress.rollout.proofs) {
+            progress.proofs_of.entry(proof.host.clone()).or_default().push(proof);
+        }
+        Ok(progress)
     }
 
     pub(in crate::steps) fn unwritten(&self) -> impl Iterator<Item = &FileChange> {
@@ -71,7 +86,7 @@ impl HostProgress {
     async fn read(cx: &Ctx, step: &About, order: Order, node: &Node, changes: &[FileChange]) -> Result<Self> {
         let paths: Vec<_> = changes.iter().map(|change| change.path().to_owned()).collect();
         let states = match order {
-            Order::HostByHost => stat_written(cx, step, &node.name, paths).await?,
+            Order::HostByHost | Order::OnProbation => stat_written(cx, step, &node.name, paths).await?,
             Order::WriteAllThenRestart => {
                 cx.on(&node.name).stat_all(paths).await?.into_iter().map(|now| (now, false)).collect()
             }
@@ -80,8 +95,12 @@ impl HostProgress {
         let unwritten = all().filter(|(change, (now, _))| !change.is_written(now));
         let files = unwritten.map(|(change, (now, _))| (change.clone(), now.clone())).collect();
         let mut restarts = HostRestarts::none(node);
-        let Some(seen) = cx.observed.host(&node.name).filter(|_| order == Order::HostByHost) else {
-            return Ok(Self { files, restarts });
+        let unconfirmed = match order {
+            Order::OnProbation => cx.on(&node.name).unconfirmed_files().await?,
+            Order::HostByHost | Order::WriteAllThenRestart => Vec::new(),
+        };
+        let Some(seen) = cx.observed.host(&node.name).filter(|_| order != Order::WriteAllThenRestart) else {
+            return Ok(Self { files, restarts, unconfirmed });
         };
         let earlier = Earlier::of_check(seen);
         for running in read_running(&cx.remote.cached(), &node.name).await?.iter().filter(|one| one.is_managed()) {
@@ -92,21 +111,24 @@ impl HostProgress {
             };
             let mut new = all().filter(|(change, (now, is_written))| {
                 // kubelet writes its own kubeconfig after its first start, so the time of a file alone tells nothing.
-                !change.is_written(now) || ((*is_written || change.may_be_unread) && is_missed(now, *is_written))
+                let may_be_unread = *is_written || change.may_be_unread || unconfirmed.contains(&now.path);
+                !change.is_written(now) || (may_be_unread && is_missed(now, *is_written))
             });
             let is_reader = |change: &FileChange| {
-                [running, installed].iter().any(|one| must_restart(seen, one, change.path(), change.holds))
+                change.defines == Some(running.program)
+                    || [running, installed].iter().any(|one| must_restart(seen, one, change.path(), change.holds))
             };
             if new.clone().any(|(change, _)| is_reader(change)) {
                 restarts.add(running);
             }
-            if new.any(|(change, _)| is_defined_by(installed, change.path())) {
+            if new.any(|(change, _)| change.defines == Some(running.program) || is_defined_by(installed, change.path()))
+            {
                 match installed.runs {
                     Runs::Unit(_) => restarts.has_new_units = true,
                     _ => restarts.hasten_pods(),
                 }
             }
         }
-        Ok(Self { files, restarts })
+        Ok(Self { files, restarts, unconfirmed })
     }
 }

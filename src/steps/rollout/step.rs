@@ -26,6 +26,11 @@ pub trait Planner: Send + Sync + 'static {
     /// Adds what the operator has to know besides the changes.
     fn explain(&self, _: &Ctx, _: &mut Plan) {}
 
+    /// See [`StepOn::safety_check`].
+    fn safety_check(&self, _: &Ctx) -> impl Answer<Vec<Finding>> {
+        async { Ok(Vec::new()) }
+    }
+
     /// The risk in this run, if it can be lower than that of the kind.
     fn risk(&self) -> Risk {
         Self::ABOUT.risk
@@ -44,6 +49,10 @@ impl<T: Target, P: Planner> StepOn<T> for Apply<P> {
 
     fn risk(&self, _: &Ctx) -> Risk {
         self.0.risk()
+    }
+
+    async fn safety_check(&self, cx: &Ctx, _: &T) -> Result<Vec<Finding>> {
+        self.0.safety_check(cx).await
     }
 
     fn starts_question(&self, _: &Ctx) -> bool {
@@ -71,9 +80,17 @@ impl Progress {
         if let Some(change) = self.unexpected() {
             return Probe::Blocked(vec![changed_since(Some(&change.host), change.path())]);
         }
+        if let Some(blocker) = self.foreign_timer() {
+            return Probe::Blocked(vec![blocker]);
+        }
         let names: Vec<_> = self.hosts.iter().flat_map(|host| host.restarts.names()).collect();
         match self.unwritten().filter(|change| !change.is_optional).count() {
-            0 if names.is_empty() => Probe::Done(done()),
+            0 if names.is_empty() => match self.hosts.iter().find(|host| !host.unconfirmed.is_empty()) {
+                Some(host) => {
+                    Probe::Todo(tr!("the change on {host} is not confirmed yet", host = host.restarts.node.name))
+                }
+                None => Probe::Done(done()),
+            },
             0 => Probe::Todo(tr!("not restarted yet: {names}", names = some_of(&names))),
             count => Probe::Todo(tr!("{n} file has to change" | "{n} files have to change" % count)),
         }

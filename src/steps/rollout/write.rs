@@ -45,10 +45,10 @@ impl Progress {
         let hosts: Vec<_> = self.hosts.iter().zip(writes).collect();
         match self.rollout.order {
             Order::WriteAllThenRestart => write_all(cx, &self.rollout.idle, hosts, batches, plan),
-            Order::HostByHost => host_by_host(cx, hosts, batches, plan).await?,
+            Order::HostByHost | Order::OnProbation => self.host_by_host(cx, hosts, batches, plan).await?,
         }
         show(cx, self.unwritten(), plan);
-        if undo_files(cx, step, self, plan) && self.rollout.order == Order::HostByHost {
+        if undo_files(cx, step, self, plan) && self.rollout.order != Order::WriteAllThenRestart {
             let restarts: Vec<_> = self.hosts.iter().rev().map(|host| host.restarts.clone()).collect();
             undo_restarts(cx, &restarts, plan);
         }
@@ -160,36 +160,45 @@ fn write_all(cx: &Ctx, idle: &[HostName], hosts: Vec<Planned<'_>>, batches: Batc
     }
 }
 
-/// The first node with a kubelet goes alone, and so does each master.
-async fn host_by_host(cx: &Ctx, hosts: Vec<Planned<'_>>, batches: Batches, plan: &mut Plan) -> Result<()> {
-    let all = || hosts.iter().map(|(host, _)| &host.restarts);
-    let impact = HostRestarts::impact(cx, &all().cloned().collect::<Vec<_>>());
-    let members: Vec<_> =
-        all().filter(|host| !host.of(&[Program::Etcd]).is_empty()).map(|host| host.node.name.clone()).collect();
-    let first = all().position(HostRestarts::has_outdated_kubelet).map_or(0, |at| at + 1);
-    let masters = all().filter(|host| host.node.role != Role::Worker).count();
-    let (alone, together) = hosts.split_at(masters.max(first));
-    // A worker that has gone alone was the first batch.
-    let batches = if first > masters { batches.doubled() } else { batches };
-    let (at, _) = cx.kube().await?;
-    let mut restarted: Vec<&NodeSeen> = Vec::new();
-    for group in [Batches::up_to(1).split(alone), batches.split(together)].concat() {
-        let written = group.iter().filter(|(host, _)| !host.files.is_empty());
-        plan.in_parallel(written.map(|(_, writes)| writes.clone()).collect());
-        let restarts = || group.iter().map(|(host, _)| &host.restarts).filter(|host| !host.names().is_empty());
-        let batch = restarts().map(|host| OnHost { host: host.node.name.clone(), changes: vec![host] });
-        plan.batch(batch.collect(), |plan, host| host.plan_alone(cx, plan));
-        let nodes: Vec<_> =
-            restarts().filter(|host| host.has_outdated_kubelet()).filter_map(|host| cx.node_of(&host.node)).collect();
-        if !nodes.is_empty() {
-            plan.wait(LeasesRenewed::of_nodes(&at, &nodes), SETTLES);
+impl Progress {
+    /// The first node with a kubelet goes alone, and so does each master.
+    async fn host_by_host(&self, cx: &Ctx, hosts: Vec<Planned<'_>>, batches: Batches, plan: &mut Plan) -> Result<()> {
+        let all = || hosts.iter().map(|(host, _)| &host.restarts);
+        let impact = HostRestarts::impact(cx, &all().cloned().collect::<Vec<_>>());
+        let members: Vec<_> =
+            all().filter(|host| !host.of(&[Program::Etcd]).is_empty()).map(|host| host.node.name.clone()).collect();
+        let first = all().position(HostRestarts::has_outdated_kubelet).map_or(0, |at| at + 1);
+        let masters = all().filter(|host| host.node.role != Role::Worker).count();
+        let (alone, together) = hosts.split_at(masters.max(first));
+        // A worker that has gone alone was the first batch.
+        let batches = if first > masters { batches.doubled() } else { batches };
+        let (at, _) = cx.kube().await?;
+        let mut restarted: Vec<&NodeSeen> = Vec::new();
+        for group in [Batches::up_to(1).split(alone), batches.split(together)].concat() {
+            let restarts = || group.iter().map(|(host, _)| &host.restarts).filter(|host| !host.names().is_empty());
+            let nodes: Vec<_> = restarts()
+                .filter(|host| host.has_outdated_kubelet())
+                .filter_map(|host| cx.node_of(&host.node))
+                .collect();
+            if self.rollout.order == Order::OnProbation {
+                let batch = group.iter().map(|one| OnHost { host: one.1.host.clone(), changes: vec![one] });
+                plan.batch(batch.collect(), |plan, (host, writes)| self.plan_probation(cx, host, writes, plan));
+            } else {
+                let written = group.iter().filter(|(host, _)| !host.files.is_empty());
+                plan.in_parallel(written.map(|(_, writes)| writes.clone()).collect());
+                let batch = restarts().map(|host| OnHost { host: host.node.name.clone(), changes: vec![host] });
+                plan.batch(batch.collect(), |plan, host| host.plan_alone(cx, plan));
+                if !nodes.is_empty() {
+                    plan.wait(LeasesRenewed::of_nodes(&at, &nodes), SETTLES);
+                }
+            }
+            restarted.extend(nodes);
         }
-        restarted.extend(nodes);
+        if !restarted.is_empty() {
+            plan.wait(NodesReady::of(&at, &restarted), SETTLES);
+        }
+        plan.view.unavailable = impact;
+        plan.restarts_members(members, cx.cluster.members().count());
+        Ok(())
     }
-    if !restarted.is_empty() {
-        plan.wait(NodesReady::of(&at, &restarted), SETTLES);
-    }
-    plan.view.unavailable = impact;
-    plan.restarts_members(members, cx.cluster.members().count());
-    Ok(())
 }

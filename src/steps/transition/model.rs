@@ -55,6 +55,7 @@ impl Transition {
     pub(super) fn rollout(&self, cx: &Ctx) -> Rollout {
         let has_moved = |node: &&Node| self.substitution.addresses.values().any(|address| *address == node.address);
         Rollout {
+            proofs: Vec::new(),
             files: self.files.clone(),
             order: Order::WriteAllThenRestart,
             way_back: self.undo_until.map_or(WayBack::Forward { attempt: self.record.serial }, WayBack::UndoUntil),

@@ -127,6 +127,8 @@ operations! {
     Op::Look(Look::PodTraffic { .. }) => "pod traffic",
     Op::Look(Look::Drops) => "drops",
     Op::Look(Look::DiskUsage { .. }) => "disk usage",
+    Op::Look(Look::TestStart(_)) => "test start",
+    Op::Do(Do::Timer { .. }) => "rollback timer",
     Op::Do(Do::SetSysctl { .. }) => "sysctl",
     Op::Look(Look::KubeadmPhases) => "kubeadm phases",
     Op::Look(Look::NodeSetup { .. }) => "node setup",

@@ -5,7 +5,10 @@ use std::cmp::Reverse;
 use serde_json::{Value, json};
 
 use crate::{
-    formats::{manifest_mount::with_file, yaml},
+    formats::{
+        manifest_mount::{Mount, with_mount},
+        yaml,
+    },
     inspect::trace::Edit,
 };
 
@@ -15,7 +18,7 @@ pub(super) fn apply<'e>(text: &str, edits: impl IntoIterator<Item = &'e Edit>) -
     // Removing a line changes the numbers of the later ones.
     edits.sort_by_key(|edit| Reverse(if let Edit::Replace { line, .. } = edit { *line } else { 0 }));
     let new = edits.into_iter().try_fold(text.to_owned(), |text, edit| match edit {
-        Edit::Mount(file) => with_file(&text, file.to_str()?),
+        Edit::Mount(file) => with_mount(&text, &Mount::file(file.to_str()?)),
         Edit::Variable { name, value } => with_variable(&text, name, value),
         Edit::Replace { line, old, new } => replace(&text, *line, old, new),
         Edit::Append(line) if text.is_empty() || text.ends_with('\n') => Some(format!("{text}{line}\n")),

@@ -11,7 +11,7 @@ fn found(file: &str) -> Vec<String> {
     let settings = Settings::parse(documents.next().unwrap()).unwrap();
     let pods: Vec<_> = documents.collect();
     assert_eq!(pods.len(), 4);
-    pods.iter().flat_map(|pod| settings.unknown_in(pod, 6443)).collect()
+    pods.iter().flat_map(|pod| settings.edits_in(pod, 6443)).map(|edit| edit.name).collect()
 }
 
 #[test]

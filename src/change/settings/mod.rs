@@ -1,0 +1,11 @@
+//! What the operator asks of `banister config`, which of that is safe, and how an installer would say it.
+
+mod installer;
+mod presets;
+mod request;
+mod rules;
+
+pub use installer::installer_lines;
+pub use presets::{AUDIT_POLICY, Preset};
+pub use request::{Request, Setting, Wish};
+pub use rules::{Refusal, refusal};

@@ -1,0 +1,394 @@
+//! Turns a request into the files of each host, the proofs of their effect, and the edits of kubeadm's ConfigMaps.
+
+use futures::{StreamExt as _, TryStreamExt as _};
+use serde_json::Value;
+
+use super::{
+    Draft, Flag, Prover,
+    fields::{Field, apply_all},
+    in_order, paths, proofs, proxy, refuse, room,
+    store::{Stored, StoredEdit},
+    trial::{Subject, test_flags},
+};
+use crate::{
+    change::{
+        ApiTest, Claim, Order, Proof, Rollout,
+        settings::{AUDIT_POLICY, Preset, Refusal, Request, Setting, Wish, installer_lines, refusal},
+    },
+    cluster::Role,
+    formats::{manifest_mount::Mount, yaml},
+    inspect::{
+        Component, SIDE_BY_SIDE,
+        database::quota_of,
+        installer::Installer,
+        kubeadm::Settings,
+        settings::{COMPONENTS, Key, kubelet_reports},
+    },
+    remote::{Program, SecretBytes, kube::KubeLook},
+    steps::prelude::*,
+};
+
+pub struct Planned {
+    pub rollout: Rollout,
+    pub stored: Stored,
+    /// The changes of a kube-proxy that runs as a DaemonSet.
+    pub proxy: Vec<Field>,
+    /// For the prompt.
+    pub warnings: Vec<String>,
+    /// For the result.
+    pub remarks: Vec<Remark>,
+    /// Whether any host has a file to change.
+    pub has_changes: bool,
+}
+
+struct Planner<'a> {
+    cx: &'a Ctx,
+    request: &'a Request,
+    api: KubeLook,
+    kubeadm: Option<Settings>,
+    drafts: Vec<Draft<'a>>,
+    prover: Prover,
+    stored: Vec<StoredEdit>,
+    proxy: Vec<Field>,
+    warnings: Vec<String>,
+    /// What an installer has to know.
+    values: Vec<(Key, Option<Value>)>,
+    mounts: Vec<(Program, Mount)>,
+}
+
+pub async fn plan(cx: &Ctx, request: &Request) -> Result<Planned> {
+    let api = cx.kube().await?.1;
+    let mut planner = Planner {
+        cx,
+        request,
+        kubeadm: Settings::read(&api).await?,
+        api,
+        drafts: in_order(cx).into_iter().filter_map(|node| Draft::new(cx, node)).collect(),
+        prover: Prover::default(),
+        stored: Vec::new(),
+        proxy: Vec::new(),
+        warnings: Vec::new(),
+        values: Vec::new(),
+        mounts: Vec::new(),
+    };
+    let settings = planner.with_presets().await?;
+    for program in COMPONENTS {
+        let own: Vec<_> = settings.iter().filter(|one| one.key.program == program).collect();
+        if !own.is_empty() {
+            Box::pin(planner.add(program, &own)).await?;
+        }
+    }
+    let masters: Vec<_> = cx.answering().map(|node| &node.name).collect();
+    let installer = Installer::recognize(&cx.remote, &masters).await;
+    let Planner { drafts, prover, stored, proxy, warnings, values, mounts, .. } = planner;
+    let tasks = installer.into_iter().flat_map(|installer| installer_lines(installer, &values, &mounts));
+    let has_changes = drafts.iter().any(Draft::has_changes);
+    let files = drafts.into_iter().flat_map(|draft| draft.files).collect();
+    Ok(Planned {
+        rollout: Rollout { files, order: Order::OnProbation, proofs: prover.proofs, ..Rollout::default() },
+        stored: Stored(stored),
+        proxy,
+        warnings,
+        remarks: prover.remarks.into_iter().chain(tasks.map(Remark::Task)).collect(),
+        has_changes,
+    })
+}
+
+fn value_of<'f>(flags: &'f [Flag], name: &str) -> Option<&'f str> {
+    flags.iter().find(|flag| flag.name == name)?.value.as_deref()
+}
+
+impl<'a> Planner<'a> {
+    /// The places of the drafts whose hosts run a program, each with that component.
+    fn running(&self, program: Program) -> Vec<(usize, &'a Component)> {
+        let is_its_place = |draft: &Draft<'_>| match program {
+            Program::Kubelet | Program::Proxy => draft.node.role != Role::Etcd,
+            Program::Etcd => self.cx.cluster.members().any(|member| member.name == draft.node.name),
+            _ => draft.node.role == Role::Existing,
+        };
+        let drafts = self.drafts.iter().enumerate().filter(|(_, draft)| is_its_place(draft));
+        drafts.filter_map(|(at, draft)| Some((at, draft.component(program)?))).collect()
+    }
+
+    async fn with_presets(&self) -> Result<Vec<Setting>> {
+        let mut all = self.request.settings.clone();
+        if self.request.presets.is_empty() {
+            return Ok(all);
+        }
+        let version = self.api.get("/version").await?;
+        let minor = version["gitVersion"].as_str().and_then(|text| text.split('.').nth(1)?.parse().ok()).unwrap_or(0);
+        for preset in &self.request.presets {
+            let running = self.running(preset.program());
+            for (name, own) in preset.flags(minor) {
+                let key = Key::new(preset.program(), name);
+                let current =
+                    running.iter().filter_map(|(_, one)| one.flag(name)).find(|current| preset.keeps(current, own));
+                if all.iter().all(|one| one.key != key) {
+                    all.push(Setting { key, wish: Wish::Value(current.unwrap_or(own).to_owned()) });
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    async fn add(&mut self, program: Program, settings: &[&Setting]) -> Result<()> {
+        let mut running = self.running(program);
+        let name = program.name();
+        let (flags, has_probes) = match running.first() {
+            Some((at, first)) => (first.flags.clone(), !proofs::probes(&self.drafts[*at], first).await?.is_empty()),
+            None => Default::default(),
+        };
+        if let Some((setting, Refusal { why, fix })) =
+            settings.iter().find_map(|one| Some((one, refusal(one, &flags, has_probes)?)))
+        {
+            return refuse(None, tr!("{key} cannot be changed safely", key = setting.key), why, fix);
+        }
+        if program == Program::Proxy && running.is_empty() {
+            let (fields, remark) = Box::pin(proxy::plan(self.cx, &self.api, settings)).await?;
+            self.prover.remark(remark);
+            self.values.extend(fields.iter().map(|one| (one.key.clone(), one.value.clone())));
+            self.proxy = fields;
+            return Ok(());
+        }
+        self.leave_out(program, &mut running)?;
+        let Some((_, first)) = running.first() else {
+            return fail(tr!("no host in the cluster file runs {name} as a unit or a static pod", name));
+        };
+        if matches!(program, Program::Kubelet | Program::Proxy) && first.flag("config").is_some() {
+            self.add_fields(&running, settings).await
+        } else {
+            self.add_flags(&running, settings).await
+        }
+    }
+
+    /// Removes the nodes that cannot change now, and tells the operator. The control plane must change as a whole.
+    fn leave_out(&mut self, program: Program, running: &mut Vec<(usize, &Component)>) -> Result<()> {
+        let cx = self.cx;
+        let works =
+            |node: &&Node| running.iter().any(|(at, one)| self.drafts[*at].node.name == node.name && one.is_running());
+        if !matches!(program, Program::Kubelet | Program::Proxy) {
+            let hosts: Vec<_> = if program == Program::Etcd {
+                cx.cluster.members().collect()
+            } else {
+                cx.cluster.masters.keep.iter().collect()
+            };
+            let Some(node) = hosts.into_iter().find(|node| !works(node)) else { return Ok(()) };
+            return refuse(
+                Some(&node.name),
+                tr!("{name} is not running", name = program.name()),
+                trs!("All masters must get the setting, and the others must carry the load while one restarts."),
+                trs!("Run `banister repair` first."),
+            );
+        }
+        let is_ready =
+            |at: usize| cx.node_of(self.drafts[at].node).filter(|node| node.ready == crate::inspect::Ready::Yes);
+        running.retain(|(at, one)| one.is_running() && is_ready(*at).is_some());
+        let changed: std::collections::HashSet<_> =
+            running.iter().filter_map(|(at, _)| is_ready(*at)).map(|node| &node.name).collect();
+        let others: Vec<_> = cx
+            .observed
+            .nodes
+            .iter()
+            .flat_map(|all| &all.nodes)
+            .map(|node| &node.name)
+            .filter(|name| !changed.contains(name))
+            .collect();
+        if !others.is_empty() {
+            let left = tr!(
+                "{name} keeps its old settings on {nodes}. Repeat this command once each of them is Ready, reachable and in the cluster file.",
+                name = program.name(),
+                nodes = some_of(&others)
+            );
+            self.warnings.push(left.clone());
+            self.prover.remark(Some(Remark::Task(left)));
+        }
+        Ok(())
+    }
+
+    async fn add_flags(&mut self, running: &[(usize, &'a Component)], settings: &[&Setting]) -> Result<()> {
+        let (first, model) = running[0];
+        let program = model.program;
+        let kubeadm = self.kubeadm.as_ref().filter(|settings| settings.generates(program));
+        let mut flags = Vec::new();
+        let mut uploads: Vec<(String, SecretBytes)> = Vec::new();
+        for Setting { key, wish } in settings {
+            let own = match wish {
+                Wish::Value(value) => Some(value.clone()),
+                Wish::Upload(local) => {
+                    uploads.push((key.name.clone(), paths::read_local(local).await?));
+                    Some(paths::upload_path(key, local, model))
+                }
+                Wish::Unset => None,
+            };
+            let default =
+                || kubeadm?.default_flag(program, &key.name, self.cx.cluster.api_port(self.drafts[first].node));
+            flags.push(Flag { name: key.name.clone(), value: own.clone().or_else(default) });
+            self.values.push((key.clone(), own.clone().map(Value::from)));
+            self.stored.extend(kubeadm.map(|_| StoredEdit::Flag {
+                program,
+                name: key.name.clone(),
+                values: Vec::from_iter(own),
+            }));
+        }
+        let is_stored = kubeadm.is_some();
+        let peers: Vec<_> = running.iter().map(|(at, _)| self.drafts[*at].node).collect();
+        for (at, component) in running {
+            let draft = &mut self.drafts[*at];
+            let mounts = draft.provide(component, &flags, &uploads, &peers).await?;
+            draft.set_flags(component, &flags, &mounts).await?;
+            if *at == first {
+                self.stored.extend(mounts.iter().filter(|_| is_stored).map(|mount| StoredEdit::mount(program, mount)));
+                self.mounts.extend(mounts.into_iter().map(|mount| (program, mount)));
+            }
+        }
+        // After an interruption, the first hosts have the settings already.
+        let (at, component) = running.iter().find(|(at, _)| self.drafts[*at].has_changes()).unwrap_or(&running[0]);
+        self.prover.remark(Box::pin(test_flags(&self.drafts[*at], component, &flags)).await?);
+        for (at, component) in running {
+            self.prover.demand_running(&self.drafts[*at], component, &flags).await?;
+            self.demand_effects(*at, component, &flags, *at == first).await?;
+        }
+        let is_elected = matches!(program, Program::ControllerManager | Program::Scheduler)
+            && model.flag("leader-elect") != Some("false");
+        if let Some((last, _)) = running.last().filter(|_| is_elected) {
+            self.prover.demand(&self.drafts[*last], Claim::Leads(program));
+        }
+        Ok(())
+    }
+
+    /// Adds the proofs for the flags whose effect banister can see.
+    async fn demand_effects(&mut self, at: usize, component: &Component, flags: &[Flag], is_first: bool) -> Result<()> {
+        let draft = &self.drafts[at];
+        let is_changed = |prefix: &str| flags.iter().any(|flag| flag.name.starts_with(prefix));
+        let value = |name: &str| {
+            if flags.iter().any(|flag| flag.name == name) { value_of(flags, name) } else { component.flag(name) }
+        };
+        let quota = flags.iter().find(|flag| flag.name == "quota-backend-bytes");
+        if let Some(quota) = quota
+            .and_then(|flag| quota_of(&flag.value.iter().map(|value| (flag.name.clone(), value.clone())).collect()))
+        {
+            self.warnings.extend(room::check_quota(draft, quota).await?);
+            self.prover.demand(draft, Claim::Quota(quota));
+        }
+        if component.program != Program::Apiserver {
+            return Ok(());
+        }
+        if is_changed("audit-")
+            && let Some(log) = value("audit-log-path")
+        {
+            let dir = paths::on_host(component, log)
+                .parent()
+                .map(Path::to_owned)
+                .filter(|_| log.starts_with('/') && !log.starts_with("/dev/"));
+            let is_ours = match value("audit-policy-file") {
+                Some(policy) => draft.read(&paths::on_host(component, policy)).await?.text() == AUDIT_POLICY.1,
+                None => false,
+            };
+            match dir.filter(|_| is_ours) {
+                Some(dir) => self.prover.demand(draft, Claim::Api(ApiTest::Audits(dir))),
+                None => self
+                    .prover
+                    .remark(Some(Remark::NotTested(tr!("whether the audit log records what your policy intends")))),
+            }
+        }
+        if is_changed("oidc-")
+            && let Some((issuer, client_id)) = value("oidc-issuer-url").zip(value("oidc-client-id"))
+        {
+            self.prover
+                .demand(draft, Claim::Api(ApiTest::KnowsIssuer { issuer: issuer.into(), client_id: client_id.into() }));
+            self.prover.remark(
+                self.request.token_file.is_none().then(|| {
+                    Remark::NotTested(tr!("a login with a real OIDC token; add --token-file FILE to test one"))
+                }),
+            );
+        }
+        if let Some(file) = &self.request.token_file {
+            self.prover.demand(draft, Claim::Api(ApiTest::Authenticates(paths::read_local(file).await?)));
+        }
+        if self.request.presets.contains(&Preset::GracefulShutdown) && is_first {
+            if self.cx.answering().count() == 1 {
+                self.prover.remark(Some(Remark::NotTested(tr!(
+                    "the shutdown itself, which would interrupt the only apiserver once more"
+                ))));
+            } else {
+                self.prover.demand(draft, Claim::ShutsDownGracefully);
+            }
+            self.prover.remark(Some(Remark::Task(tr!("Make sure that the load balancer checks /readyz, and removes a failing apiserver within the shutdown delay."))));
+        }
+        Ok(())
+    }
+
+    async fn add_fields(&mut self, running: &[(usize, &'a Component)], settings: &[&Setting]) -> Result<()> {
+        let (cx, api) = (self.cx, &self.api);
+        let (first, model) = running[0];
+        let program = model.program;
+        let config_of = |draft: &Draft<'_>, component: &Component| {
+            component.file("config").map_or_else(
+                || {
+                    fail(tr!(
+                        "{host}: {name} has no configuration file, unlike on other nodes",
+                        host = draft.host(),
+                        name = program.name()
+                    ))
+                },
+                Ok,
+            )
+        };
+        let node_of = |draft: &Draft<'_>| {
+            cx.node_of(draft.node).filter(|_| program == Program::Kubelet).map(|node| node.name.clone())
+        };
+        let report = |node: Option<String>| async move { kubelet_reports(api, &node?).await.ok() };
+
+        let draft = &self.drafts[first];
+        let path = config_of(draft, model)?;
+        let old = draft.read_text(&path).await?;
+        let file: Value = yaml::parse(old.text()).unwrap_or_default();
+        let known = report(node_of(draft)).await.unwrap_or_else(|| file.clone());
+        let mut fields = settings.iter().map(|setting| Field::of(setting, &known)).collect::<Result<Vec<_>>>()?;
+        fields.extend(Field::default_thresholds(&fields, &file, &known));
+        let new = apply_all(&fields, old.text()).map_err(crate::steps::context::cannot_edit(draft.host(), &path))?;
+        if let Some(process) = &model.process {
+            let subject = Subject { cx, node: draft.node, program, pid: process.pid };
+            self.prover.remark(Box::pin(subject.test_file([old.text(), &new], &fields, &known)).await?);
+        }
+
+        let components: std::collections::HashMap<_, _> = running.iter().copied().collect();
+        let fields = &fields;
+        let mut edits = Vec::new();
+        for (at, draft) in self.drafts.iter_mut().enumerate() {
+            let Some(component) = components.get(&at).copied() else { continue };
+            edits.push(Box::pin(async move {
+                let node = node_of(draft);
+                let reported = report(node.clone()).await;
+                if let Some((node, reported)) = node.as_ref().zip(reported.as_ref()) {
+                    room::check_pods(api, draft.host(), node, fields, reported).await?;
+                }
+                draft.set_fields(component, &config_of(draft, component)?, fields, reported.as_ref()).await?;
+                let mut prover = Prover::default();
+                prover.demand_running(draft, component, &[]).await?;
+                let visible = fields
+                    .iter()
+                    .filter(|_| reported.is_some())
+                    .filter_map(|one| Some((one.key.path(), one.value.clone()?)));
+                if let Some(node) = node {
+                    prover.demand(draft, Claim::KubeletReports { node, fields: visible.collect() });
+                }
+                Result::<(Vec<Proof>, bool)>::Ok((prover.proofs, reported.is_some()))
+            }));
+        }
+        let results: Vec<_> = futures::stream::iter(edits).buffered(SIDE_BY_SIDE).try_collect().await?;
+        for (proofs, is_reported) in results {
+            self.prover.proofs.extend(proofs);
+            self.prover.remark((!is_reported).then(|| {
+                Remark::NotTested(tr!(
+                    "whether each {name} uses the values in its file, because not all of them report their settings",
+                    name = program.name()
+                ))
+            }));
+        }
+        self.values.extend(fields.iter().map(|one| (one.key.clone(), one.value.clone())));
+        let is_stored = self.kubeadm.is_some() && program == Program::Kubelet;
+        self.stored.extend(fields.iter().filter(|_| is_stored).cloned().map(StoredEdit::Kubelet));
+        Ok(())
+    }
+}
