@@ -22,6 +22,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, HostName, Node, Role, file},
+    formats::{flags::flags, manifest::set_flag},
     remote::op::{Owner, UnitVerb, sha256_hex},
 };
 
@@ -56,6 +57,7 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     for node in cluster.hosts() {
         kubernetes.host(&mut world, node);
     }
+    add_flags(&mut world, scenario);
     if let Some(other) = &other {
         prepare_joins(&mut world, &maker, other, &kubernetes, &mut chance);
     }
@@ -81,6 +83,9 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     if scenario.applications {
         kube::applications::install(&mut world);
     }
+    if scenario.kube_proxy {
+        kube::kube_proxy::install(&mut world);
+    }
     save_snapshots(&mut world, scenario);
     // Members that cannot connect now, for example with expired certificates, received the objects earlier.
     world.etcd.clusters.values_mut().for_each(|etcd| etcd.behind.clear());
@@ -97,6 +102,20 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
     }
     take_out_of_balancer(&mut world, &target);
     Ok(Practice::new(target, world))
+}
+
+/// Makes the manual edits of the manifests.
+fn add_flags(world: &mut World, scenario: &Scenario) {
+    for (name, differs) in &scenario.hosts {
+        let Some(files) = world.hosts.get_mut(&HostName::new(name)).map(|host| &mut host.files) else { continue };
+        for (program, words) in &differs.flags {
+            let path = Path::new("/etc/kubernetes/manifests").join(format!("{program}.yaml"));
+            let Some((text, entry)) = files.text(&path).zip(files.entry(&path).cloned()) else { continue };
+            let set = |text: String, (name, value): (String, String)| set_flag(&text, &name, &value).unwrap_or(text);
+            let kind = Kind::File(flags(words).into_iter().fold(text, set).into());
+            files.lay(&path, Entry { kind, ..entry });
+        }
+    }
 }
 
 fn save_snapshots(world: &mut World, scenario: &Scenario) {

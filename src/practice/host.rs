@@ -153,6 +153,18 @@ impl Host {
         self.clock.start_ticks(self.files.written, now)
     }
 
+    /// Makes all processes and the recent files a few seconds older. The start of a process can lie in the future, and would
+    /// otherwise hide that the next write is newer.
+    pub(super) fn age(&mut self) {
+        const SECONDS: u8 = 5;
+        self.clock.boot_earlier(SECONDS);
+        let recent =
+            self.files.below(Path::new("/")).filter(|(_, one)| one.mtime > self.files.now - Duration::from_hours(1));
+        for (path, entry) in recent.map(|(path, entry)| (path.clone(), entry.clone())).collect::<Vec<_>>() {
+            self.files.lay(&path, Entry { mtime: entry.mtime - Duration::from_secs(SECONDS.into()), ..entry });
+        }
+    }
+
     /// Hostname from `/etc/hostname`.
     pub fn hostname(&self) -> String {
         let text = self.files.text("/etc/hostname").unwrap_or_default();

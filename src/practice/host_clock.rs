@@ -61,6 +61,11 @@ impl HostClock {
         self.booted -= seconds;
     }
 
+    /// Moves the boot, and with it the start of every process, into the past. The time of day stays.
+    pub(super) fn boot_earlier(&mut self, seconds: u8) {
+        self.booted -= i64::from(seconds);
+    }
+
     pub(super) fn reboot(&mut self) {
         self.booted = (Timestamp::now() - BOOTS_IN).as_second();
     }

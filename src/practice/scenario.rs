@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, roster::Group};
 use crate::{cluster::file::FileErrors, lang::Words, remote::op::Owner};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 19] = [
+const BUILT_IN: [(&str, &str); 22] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -28,6 +28,9 @@ const BUILT_IN: [(&str, &str); 19] = [
     ("new-addresses", include_str!("../../assets/practice/new-addresses.yaml")),
     ("ca-expiring", include_str!("../../assets/practice/ca-expiring.yaml")),
     ("leaked-key", include_str!("../../assets/practice/leaked-key.yaml")),
+    ("manual-edits", include_str!("../../assets/practice/manual-edits.yaml")),
+    ("plain-secrets", include_str!("../../assets/practice/plain-secrets.yaml")),
+    ("old-key", include_str!("../../assets/practice/old-key.yaml")),
 ];
 
 pub(super) const KUBECONFIG: &str = include_str!("../../assets/practice/layouts/kubeconfig");
@@ -83,6 +86,9 @@ pub struct Scenario {
     /// Whether the cluster runs the applications of `applications.yaml`.
     #[serde(default)]
     pub applications: bool,
+    /// Whether kube-proxy runs as the DaemonSet of `kube-proxy.yaml`.
+    #[serde(default)]
+    pub kube_proxy: bool,
     /// keepalived and haproxy on the masters.
     pub virtual_ip: Option<VirtualIp>,
     /// With the layout `static-pods`: the address that all nodes use for the API, in place of a name for all masters.
@@ -115,6 +121,9 @@ pub struct HostDiffers {
     pub member: Option<String>,
     /// Path of a snapshot from last night, which lacks one ConfigMap.
     pub snapshot: Option<PathBuf>,
+    /// Flags that someone has added to the manifests of static pods, by the name of the program.
+    #[serde(default)]
+    pub flags: BTreeMap<String, Vec<String>>,
     /// Additional files.
     #[serde(default)]
     pub files: Vec<FileSpec>,

@@ -17,6 +17,7 @@ use super::{
     hook::{Hook, Mutation, Reply},
     host::{Host, Power},
     kube::{self, Kube},
+    ops::timer::{self, Timer},
     units,
 };
 use crate::{
@@ -40,6 +41,8 @@ pub struct World {
     pub balancers: Balancers,
     /// Units that wait for a restart by systemd. This index exists because scanning up to 1000 hosts is slow.
     pub restarting: BTreeSet<(HostName, String)>,
+    /// The rollback timers that are running.
+    pub timers: BTreeMap<HostName, Timer>,
     settled: Settled,
 }
 
@@ -57,6 +60,7 @@ impl World {
 
     /// Advances units, etcd and Kubernetes to the current simulated time.
     pub fn settle(&mut self) {
+        timer::settle(self);
         units::settle(self);
         etcd::model::settle(self);
         balancers::settle(self);
@@ -111,6 +115,7 @@ impl World {
                 host.redirects.clear();
                 self.etcd.processes.retain(|p| &p.host != name);
                 kube::powered_off(self, name);
+                timer::stop(self, name);
             }
             (Power::Down, Power::Up) => {
                 host.clock.reboot();
@@ -268,6 +273,11 @@ impl Shared {
                 && let Some(serving) = world.kube.kubelets.get(&name).and_then(|kubelet| kubelet.serving.clone())
             {
                 return Ok(kube::serving::connect(serving));
+            }
+            if to.port == kube::kube_proxy::PORT
+                && let Some(proxy) = kube::kube_proxy::on(world, &name)
+            {
+                return Ok(proxy.connect());
             }
             let proxy = world.kube.containers.get_mut(&name).filter(|c| c.main.is_none() || to.address.is_loopback());
             match proxy.and_then(|c| c.servers(to.port, now)) {

@@ -24,8 +24,9 @@ use crate::{
     engine::{Ending, Outcome, Risk},
     inspect::restore::Request,
     practice::{self, Fault, Options, Practice, Scenario, ScenarioError},
-    procedures::{Defrag, Extend, Goal, Masters, Renew, Repair, Restore, Rotate, Sans, Task, Undo},
+    procedures::{Adopt, Defrag, Encrypt, Extend, Goal, Masters, Renew, Repair, Restore, Rotate, Sans, Task, Undo},
     remote::NoOperator,
+    steps::{encryption::Wanted, settings::adopt::Disputes},
     training::drill::Drill,
     ui::{Level, Theme},
 };
@@ -84,6 +85,9 @@ fn goal_of(scenario: &str) -> Goal {
         _ if scenario == "no-backup" => crate::procedures::BackUp::default().into(),
         _ if scenario == "new-name" => Sans::of(vec![crate::pki::San::of_host("k8s.example.com")], false).into(),
         _ if scenario == "leaked-key" => Rotate::default().into(),
+        _ if scenario == "manual-edits" => Adopt(Disputes::PerHost).into(),
+        _ if scenario == "plain-secrets" => Encrypt(Wanted::Enable).into(),
+        _ if scenario == "old-key" => Encrypt(Wanted::Rotate).into(),
         Ok(Scenario { cas_last: Some(_), .. }) => Extend::default().into(),
         Ok(Scenario { hosts, .. }) if hosts.values().any(|host| host.former_address.is_some()) => {
             Repair::default().into()

@@ -98,16 +98,20 @@ impl Served {
         let _ = http1::Builder::new().serve_connection(TokioIo::new(tls), service).await;
     }
 
-    /// Answers a request without gRPC. banister only asks for the version.
+    /// Answers a request without gRPC. banister only asks for the version and the quota.
     async fn http(self, request: Request<Incoming>) -> Result<Response<String>, Infallible> {
         self.at.shared.awake(&self.at.host).await;
         let world = self.at.shared.lock_to_read();
         let process = world.etcd.process(&self.at.host, self.at.pid);
-        let (Some(Process { version, .. }), "/version") = (process, request.uri().path()) else {
+        let path = request.uri().path();
+        let Some(Process { version, config, .. }) = process.filter(|_| ["/version", "/metrics"].contains(&path)) else {
             let mut response = Response::new("404 page not found\n".to_owned());
             *response.status_mut() = StatusCode::NOT_FOUND;
             return Ok(response);
         };
+        if path == "/metrics" {
+            return Ok(Response::new(format!("etcd_server_quota_backend_bytes {:e}\n", config.quota)));
+        }
         let cluster = format!("{}.{}.0", version.0, version.1);
         Ok(Response::new(format!("{{\"etcdserver\":\"{version}\",\"etcdcluster\":\"{cluster}\"}}")))
     }

@@ -37,10 +37,11 @@ pub struct Asked<'a> {
 }
 
 impl Asked<'_> {
-    /// Whether the request changes something. A request for a token or an access review does not.
+    /// Whether the request changes something. A request for a token or a review does not.
     pub fn changes(&self) -> bool {
-        let only_asks =
-            ["/token", "/subjectaccessreviews"].iter().any(|end| self.path.trim_end_matches('/').ends_with(end));
+        let only_asks = ["/token", "/subjectaccessreviews", "/tokenreviews"]
+            .iter()
+            .any(|end| self.path.trim_end_matches('/').ends_with(end));
         self.method != "GET" && !self.is_dry_run() && !only_asks
     }
 
@@ -117,6 +118,7 @@ fn user(api: &Apiserver, asked: &Asked<'_>, now: i64) -> Option<(String, bool)> 
 pub fn answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -> Reply {
     let reply = try_answer(world, host, pid, asked).unwrap_or_else(|failure| failure);
     super::registry::save(world);
+    super::audit::record(world, host, pid, asked);
     reply
 }
 
@@ -139,6 +141,7 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
                 let restored = etcd.and_then(|id| world.kube.stores.get(&id)).filter(|store| store.restored.is_some());
                 let reads_all = restored.is_none_or(|store| api.providers.reads_all(store));
                 checks.push(("informer-sync", reads_all && !world.kube.unready.contains(host)));
+                checks.extend(api.is_shutting_down.then_some(("shutdown", false)));
             }
             return Ok(health(path, &checks, asked.query.contains("verbose")));
         }
@@ -158,6 +161,10 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
             let user = review["spec"]["user"].as_str().ok_or_else(Reply::unknown)?;
             review["status"] = json!({ "allowed": !world.kube.unauthorized.contains(user) });
             return Ok(Reply::of(201, &review));
+        }
+        "/apis/authentication.k8s.io/v1/tokenreviews" => {
+            let args = process.map_or(&[][..], |process| &process.args);
+            return Ok(super::oidc::review(args, !world.kube.without_issuer.contains(host), asked.body));
         }
         "/api" => return Ok(Reply::ok(&json!({ "kind": "APIVersions", "versions": ["v1"] }))),
         "/apis" => return Ok(Reply::ok(&json!({ "kind": "APIGroupList", "apiVersion": "v1", "groups": [] }))),

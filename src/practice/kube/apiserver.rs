@@ -40,6 +40,8 @@ pub struct Apiserver {
     pub providers: Providers,
     /// Whether it has reached etcd and listens.
     pub up: bool,
+    /// Whether it was told to end, and waits for its shutdown delay.
+    pub is_shutting_down: bool,
     /// Endpoints in `--etcd-servers`.
     pub etcd: Vec<SocketAddr>,
     etcd_ca: Bytes,
@@ -70,6 +72,7 @@ impl Apiserver {
         for name in ["requestheader-client-ca-file", "proxy-client-cert-file", "proxy-client-key-file"] {
             optional(name)?;
         }
+        super::audit::check_log(files, args)?;
         let etcd_cert = file("etcd-certfile")?;
         let etcd_key = file("etcd-keyfile")?;
         tls::fits(&etcd_cert, &etcd_key)?;
@@ -93,6 +96,7 @@ impl Apiserver {
             pair,
             read: (cert, key),
             up: false,
+            is_shutting_down: false,
             reads: now + READS_AGAIN,
         })
     }

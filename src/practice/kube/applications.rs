@@ -40,6 +40,7 @@ pub fn install(world: &mut World) {
 pub fn apply(world: &mut World, yaml: &str) {
     let now = epoch_ms() / 1000;
     let Some((&etcd, store)) = world.kube.stores.iter_mut().max_by_key(|(_, store)| store.version) else { return };
+    let providers = world.kube.processes.iter().find_map(|process| Some(&process.api.as_ref()?.providers));
     for mut object in documents(yaml) {
         if object["kind"] == "Pod" {
             let node = controllers::schedulable(store).into_iter().next();
@@ -47,7 +48,7 @@ pub fn apply(world: &mut World, yaml: &str) {
         } else if object["spec"]["template"].is_object() {
             object["metadata"]["annotations"][controllers::SIMULATED] = "".into();
         }
-        store.create(&list_of(&object), object, now, "");
+        store.create(&list_of(&object), object, now, providers.map_or("", |all| all.first()));
     }
     controllers::reconcile(store, std::time::Duration::ZERO);
     for (_, pod) in store.objects.iter_mut().filter(|(path, _)| path.contains("/pods/")) {

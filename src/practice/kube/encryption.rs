@@ -1,8 +1,8 @@
-//! Encryption at rest of Secrets, with the providers `aescbc` and `identity`.
+//! Encryption at rest of Secrets, with the providers `aescbc`, `secretbox` and `identity`.
 
 use std::path::PathBuf;
 
-use aes::cipher::{BlockCipherEncrypt, KeyInit};
+use aes::cipher::{BlockCipherEncrypt, KeyInit, KeyIvInit, StreamCipher};
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 
@@ -17,23 +17,34 @@ use crate::{
     remote::op::sha256_hex,
 };
 
-const PREFIX: &str = "k8s:enc:aescbc:v1:";
-/// Size of the initialization vector and the first block.
-const HEAD: usize = 32;
+/// The prefix of each cipher's values, and the size of what follows the name of the key, up to the end of the first block.
+const AES_CBC: (&str, usize) = ("k8s:enc:aescbc:v1:", 32);
+const SECRETBOX: (&str, usize) = ("k8s:enc:secretbox:v1:", 56);
+/// The start of a provider with a key for `secretbox`.
+const IS_SECRETBOX: &str = "secretbox/";
+const FIRST_BLOCK: [u8; 16] = *b"k8s\0\n\x0c\n\x02v1\x12\x06Secr";
 
-/// The providers of an apiserver, each as `NAME:SECRET`. The provider `identity` is an empty text.
+/// The providers of an apiserver, each as `NAME:SECRET` or `secretbox/NAME:SECRET`. The provider `identity` is an empty text.
 #[derive(Debug, Clone)]
 pub struct Providers(Vec<String>);
 
 impl Providers {
     pub fn of(config: Option<&[u8]>) -> Self {
         let document: Value = config.and_then(|file| serde_yaml::from_slice(file).ok()).unwrap_or_default();
-        let Some(entries) = document["resources"][0]["providers"].as_array() else { return Self(vec![String::new()]) };
+        let has_secrets = |one: &&Value| one["resources"].as_array().is_some_and(|all| all.contains(&"secrets".into()));
+        let of_secrets = document["resources"].as_array().and_then(|all| all.iter().find(has_secrets));
+        let Some(entries) = of_secrets.and_then(|one| one["providers"].as_array()) else {
+            return Self(vec![String::new()]);
+        };
         let mut all = Vec::new();
         for entry in entries {
             all.extend(entry.get("identity").map(|_| String::new()));
-            let keys = entry["aescbc"]["keys"].as_array().into_iter().flatten();
-            all.extend(keys.filter_map(|key| Some(format!("{}:{}", key["name"].as_str()?, key["secret"].as_str()?))));
+            for (cipher, mark) in [("aescbc", ""), ("secretbox", IS_SECRETBOX)] {
+                let keys = entry[cipher]["keys"].as_array().into_iter().flatten();
+                all.extend(
+                    keys.filter_map(|key| Some(format!("{mark}{}:{}", key["name"].as_str()?, key["secret"].as_str()?))),
+                );
+            }
         }
         Self(all)
     }
@@ -61,14 +72,23 @@ pub(super) fn is_secret(path: &str) -> bool {
 /// The start of an encrypted value, up to its first block. The simulator stores the readable object after it.
 pub(super) fn header(provider: &str) -> Option<Vec<u8>> {
     let (name, secret) = provider.split_once(':')?;
-    let mut block = (*b"k8s\0\n\x0c\n\x02v1\x12\x06Secr").into();
-    aes::Aes256::new_from_slice(&STANDARD.decode(secret).ok()?).ok()?.encrypt_block(&mut block);
-    Some([format!("{PREFIX}{name}:").as_bytes(), &[0; 16], &block].concat())
+    let secret = STANDARD.decode(secret).ok()?;
+    if let Some(name) = name.strip_prefix(IS_SECRETBOX) {
+        // The first 32 bytes of the stream are the key of the tag, which stays empty like the nonce.
+        let mut stream = [&[0; 32][..], &FIRST_BLOCK].concat();
+        salsa20::XSalsa20::new_from_slices(&secret, &[0; 24]).ok()?.apply_keystream(&mut stream);
+        return Some([format!("{}{name}:", SECRETBOX.0).as_bytes(), &[0; 40], &stream[32..]].concat());
+    }
+    let mut block = FIRST_BLOCK.into();
+    aes::Aes256::new_from_slice(&secret).ok()?.encrypt_block(&mut block);
+    Some([format!("{}{name}:", AES_CBC.0).as_bytes(), &[0; 16], &block].concat())
 }
 
 pub(super) fn without_header(value: &[u8]) -> &[u8] {
-    let rest = value.strip_prefix(PREFIX.as_bytes()).and_then(|rest| rest.splitn(2, |byte| *byte == b':').nth(1));
-    rest.and_then(|rest| rest.get(HEAD..)).unwrap_or(value)
+    let rest = |(prefix, size): (&str, usize)| {
+        value.strip_prefix(prefix.as_bytes())?.splitn(2, |byte| *byte == b':').nth(1)?.get(size..)
+    };
+    rest(AES_CBC).or_else(|| rest(SECRETBOX)).unwrap_or(value)
 }
 
 /// Completes a key rotation on all masters: all Secrets get a new key with this name, and the old keys are dropped.

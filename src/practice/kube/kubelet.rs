@@ -59,6 +59,8 @@ pub struct Kubelet {
     pub kubeconfig: Option<PathBuf>,
     /// The server in that file at its start.
     pub server: Option<ApiEndpoint>,
+    /// Its configuration file at its start.
+    pub config: Bytes,
     /// Version, such as `v1.20.1`.
     pub version: String,
     /// Simulated time of its start.
@@ -135,6 +137,7 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str, progr
         node,
         server: kubeconfig.as_ref().and_then(|path| endpoint::server_in(&host.files.text(path)?)),
         kubeconfig,
+        config: flag(&args, "config").and_then(|path| host.files.read(path.as_ref()).ok()).unwrap_or_default(),
         version,
         since,
         registered: false,

@@ -1,6 +1,8 @@
 //! The Leases of kubelets and leaders. A holder stamps `renewTime` with the clock of its own host, and the value stays as it
 //! is once the holder has stopped.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
 use super::{kubelet::reached_by, process::Process};
@@ -11,6 +13,9 @@ use crate::{
 
 pub(super) const OF_NODES: &str = "kube-node-lease";
 const LEADERS: [&str; 2] = ["kube-controller-manager", "kube-scheduler"];
+
+/// The longest pause between the requests of one wait.
+const WATCHED_WITHIN: Duration = Duration::from_secs(20);
 
 /// The last renewal of a Lease.
 #[derive(Debug, Clone)]
@@ -41,12 +46,30 @@ fn lease(world: &mut World, etcd: u64, name: &str, host: &HostName, is_alive: bo
 }
 
 /// The Lease of a component, if one of its processes works. The first of them is the leader.
-pub(super) fn of_leader(world: &mut World, etcd: u64, name: &str) -> Option<Value> {
+fn of_leader(world: &mut World, etcd: u64, name: &str) -> Option<Value> {
     let now = world.clock.now();
     let leads = |process: &&Process| process.program() == name && process.serves(now);
     let host = world.kube.processes.iter().find(leads)?.host.clone();
     let is_elected = !world.kube.without_leader.contains(name);
     lease(world, etcd, name, &host, is_elected)
+}
+
+/// Like [`of_leader`], for a request that names the Lease. While such requests keep coming, `renewTime` advances by at least
+/// the time between them, even if the paused clock of a test lets no time of day pass.
+pub(super) fn watched(world: &mut World, etcd: u64, name: &str) -> Option<Value> {
+    let mut lease = of_leader(world, etcd, name)?;
+    if world.kube.without_leader.contains(name) {
+        return Some(lease);
+    }
+    let now = world.clock.now();
+    let mut time = world.kube.leases.get(&(etcd, name.to_owned()))?.time;
+    if let Some((asked, answered)) = world.kube.watched_leases.get(name) {
+        let passed = now.saturating_sub(*asked) / world.clock.speed();
+        time = if passed < WATCHED_WITHIN { time.max(*answered + passed) } else { time };
+    }
+    world.kube.watched_leases.insert(name.to_owned(), (now, time));
+    lease["spec"]["renewTime"] = time.to_string().into();
+    Some(lease)
 }
 
 pub(super) fn of_leaders(world: &mut World, etcd: u64) -> Vec<Value> {

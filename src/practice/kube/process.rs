@@ -294,6 +294,9 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     if process.program() == ETCD {
         return launch_etcd(world, at, now);
     }
+    if let Err(why) = check_settings(world, process, now) {
+        return fail(world, at, now, &why);
+    }
     let process = &mut world.kube.processes[at];
     let Some(host) = world.hosts.get_mut(&process.host) else { return };
     let pid = host.new_pid();
@@ -332,6 +335,19 @@ fn launch(world: &mut World, at: usize, now: Duration) {
     {
         fail(world, at, now, &why);
     }
+}
+
+/// Fails if a process rejects its settings, or if another component has its port.
+fn check_settings(world: &World, process: &Process, now: Duration) -> Result<(), String> {
+    let Some((host, port)) = world.hosts.get(&process.host).zip(process.port()) else { return Ok(()) };
+    super::options::validate(process.program(), &process.args, |path| host.files.open(path.as_ref()))?;
+    let has_port = |other: &Process| {
+        other.host == process.host && other.program() != process.program() && other.listens(port, now)
+    };
+    if world.kube.processes.iter().any(has_port) {
+        return Err(format!("failed to create listener: listen tcp :{port}: bind: address already in use"));
+    }
+    Ok(())
 }
 
 fn launch_etcd(world: &mut World, at: usize, now: Duration) {

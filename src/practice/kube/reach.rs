@@ -1,6 +1,8 @@
-//! Requests that an apiserver passes to a kubelet: the log of a pod, and kubelet's health.
+//! Requests that an apiserver passes to a kubelet: the log of a pod, and kubelet's health and configuration.
 
-use super::api::Reply;
+use serde_json::json;
+
+use super::{api::Reply, options::Options};
 use crate::{cluster::HostName, formats::flags::flag, pki::CertInfo, practice::world::World};
 
 const USER: &str = "kube-apiserver-kubelet-client";
@@ -10,7 +12,7 @@ const BINDING: &str = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/ku
 pub(super) fn answer(world: &mut World, apiserver: &HostName, parts: &[&str]) -> Option<Reply> {
     let kube = &mut world.kube;
     let (node, text) = match *parts {
-        ["api", "v1", "nodes", node, "proxy", "healthz"] => (node.to_owned(), "ok"),
+        ["api", "v1", "nodes", node, "proxy", "healthz" | "configz"] => (node.to_owned(), "ok"),
         ["api", "v1", "namespaces", "kube-system", "pods", name, "log"] => {
             let mut mirrors = kube.processes.iter().filter_map(|p| Some((&p.pod, &kube.kubelets.get(&p.host)?.node)));
             let mirror = mirrors.find(|(pod, node)| name == format!("{pod}-{node}")).map(|(_, node)| node.as_str());
@@ -25,9 +27,9 @@ pub(super) fn answer(world: &mut World, apiserver: &HostName, parts: &[&str]) ->
     if let Some(why) = kube.unreached.get(&(apiserver.clone(), node.clone())) {
         return failed(why);
     }
-    if kube.kubelets.values().all(|kubelet| kubelet.node != node) {
+    let Some(kubelet) = kube.kubelets.values().find(|kubelet| kubelet.node == node) else {
         return failed("connect: connection refused");
-    }
+    };
     // It notices a new client certificate at a handshake, and then closes all connections, also this one.
     let process = kube.processes.iter().find(|p| p.host == *apiserver && p.is_apiserver())?;
     let files = &world.hosts.get(apiserver)?.files;
@@ -40,6 +42,9 @@ pub(super) fn answer(world: &mut World, apiserver: &HostName, parts: &[&str]) ->
     if has_no_group && kube.stores.values().all(|store| !store.objects.contains_key(BINDING)) {
         let message = format!("Forbidden (user={USER}, verb=get, resource=nodes, subresource=proxy)");
         return Some(Reply::no(403, "Forbidden", message));
+    }
+    if parts.last() == Some(&"configz") {
+        return Some(Reply::ok(&json!({ "kubeletconfig": Options::of("kubelet")?.effective(&kubelet.config) })));
     }
     Some(Reply::text(200, text))
 }

@@ -30,6 +30,7 @@ impl Request<'_> {
         {
             let now = self.world.clock.now();
             super::controllers::reconcile(self.store(), now);
+            super::kube_proxy::start_pods(self.store());
         }
         match parts {
             ["api", "v1", "nodes"] if self.asked.method == "POST" => self.create_node(),
@@ -40,6 +41,9 @@ impl Request<'_> {
                 Ok(page.reply("NodeList", nodes.collect()))
             }
             ["api", "v1", "nodes", name] => self.node(name),
+            ["api", "v1", "namespaces", name @ "kube-system"] => {
+                Ok(Reply::ok(&json!({ "kind": "Namespace", "apiVersion": "v1", "metadata": { "name": name } })))
+            }
             ["api", "v1", "pods"] | ["api", "v1", "namespaces", "kube-system", "pods"] => {
                 let field = parameter(self.asked.query, "fieldSelector");
                 let on = field.as_deref().and_then(|f| f.strip_prefix("spec.nodeName="));
@@ -88,7 +92,7 @@ impl Request<'_> {
             }
             ["api", "v1", "namespaces", "default", "endpoints", "kubernetes"] => Ok(self.endpoints()),
             ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-system", "leases", name] => {
-                let lease = leases::of_leader(self.world, self.etcd, name);
+                let lease = leases::watched(self.world, self.etcd, name);
                 lease.map(|lease| Reply::ok(&lease)).ok_or_else(|| Reply::not_found("leases.coordination.k8s.io", name))
             }
             ["apis", "coordination.k8s.io", "v1", "namespaces", "kube-system", "leases"] => {
@@ -230,6 +234,9 @@ impl Request<'_> {
             }
             let now = self.world.clock.now();
             self.store().end_agents(now, |agent| agent.name == name);
+            if found["metadata"]["labels"]["k8s-app"] == "kube-proxy" {
+                self.store().remove(&format!("/api/v1/namespaces/kube-system/pods/{name}"));
+            }
         }
         Ok(Reply::ok(&found))
     }
@@ -451,7 +458,7 @@ fn change(value: &mut Value, kind: &str, name: &str, asked: &Asked<'_>) -> Resul
 }
 
 /// JSON Merge Patch (RFC 7386).
-fn merge(value: &mut Value, patch: &Value) {
+pub(super) fn merge(value: &mut Value, patch: &Value) {
     let Some(fields) = patch.as_object() else {
         *value = patch.clone();
         return;

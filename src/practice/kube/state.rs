@@ -7,13 +7,13 @@ use std::{
     time::Duration,
 };
 
-use super::{complaints, docker, kubeadm, kubelet, leases, objects, packages, process, proxy};
+use bytes::Bytes;
+
+use super::{complaints, docker, kube_proxy, kubeadm, kubelet, leases, objects, packages, process, proxy};
 use crate::{
     cluster::HostName,
-    formats::flags::flag,
     practice::{
         files::Entry,
-        host::Host,
         units::{self, Exit},
         world::World,
     },
@@ -30,12 +30,18 @@ pub struct Kube {
     pub previous_kubelets: BTreeMap<HostName, Duration>,
     /// The last renewal of each Lease, by the ID of its etcd cluster and its name.
     pub(super) leases: BTreeMap<(u64, String), leases::Renewal>,
+    /// The simulated time of the last request for each leader's Lease, and the `renewTime` in its answer.
+    pub(super) watched_leases: BTreeMap<String, (Duration, jiff::Timestamp)>,
     /// Processes of static pods, including those that are starting or ending.
     pub processes: Vec<process::Process>,
     /// Objects in the API, by the ID of the etcd cluster that stores them.
     pub stores: BTreeMap<u64, objects::Store>,
     /// The hosts' own nginx for the API.
     pub containers: BTreeMap<HostName, docker::Container>,
+    /// The unit of kube-proxy on each host, and the configuration file that it has read.
+    pub(super) proxy_units: BTreeMap<HostName, (String, Bytes)>,
+    /// Hosts whose apiserver cannot reach any OIDC issuer.
+    pub without_issuer: BTreeSet<HostName>,
     /// Start of the changes that the API denies, such as `PATCH /api/v1/nodes`, and the error message.
     pub denied: Option<(String, String)>,
     /// Hosts whose apiserver cannot fill its caches, as if it could not decrypt Secrets: `/readyz` fails, `/healthz` is ok.
@@ -84,9 +90,7 @@ pub fn started(world: &mut World, host: &HostName, unit: &str, text: &str, progr
     let failed = |why| Exit::new(1, vec![why]);
     match program.rsplit('/').next() {
         Some("kubelet") => return kubelet::started(world, host, unit, text, program),
-        Some("kube-proxy") => {
-            return world.hosts.get(host).map_or(Ok(()), |host| check_kube_proxy(host, unit)).map_err(failed);
-        }
+        Some("kube-proxy") => return kube_proxy::start_unit(world, host, unit).map_err(failed),
         Some("dockerd") => docker::restart(world, host),
         Some(name) if process::CONTROL_PLANE.contains(&name) => {
             let Some(args) = world.hosts.get(host).and_then(|h| h.units.get(unit)).map(|unit| unit.words()) else {
@@ -102,15 +106,6 @@ pub fn started(world: &mut World, host: &HostName, unit: &str, text: &str, progr
         _ => {}
     }
     Ok(())
-}
-
-/// kube-proxy only reads its configuration, and the kubeconfig that this names.
-fn check_kube_proxy(host: &Host, unit: &str) -> Result<(), String> {
-    let args = host.units.get(unit).map(|unit| unit.words()).unwrap_or_default();
-    let Some(path) = flag(&args, "config") else { return Ok(()) };
-    let config: serde_json::Value =
-        serde_yaml::from_slice(&host.files.open(path.as_ref())?).map_err(|e| e.to_string())?;
-    config["clientConnection"]["kubeconfig"].as_str().map_or(Ok(()), |path| host.files.open(path.as_ref()).map(drop))
 }
 
 /// Stops what a unit runs.

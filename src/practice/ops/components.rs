@@ -8,7 +8,7 @@ use crate::{
     practice::units,
     practice::{
         balancers,
-        kube::{kubelet, process},
+        kube::{kube_proxy, kubelet, process},
         world::World,
     },
     remote::op::UnitVerb,
@@ -18,9 +18,13 @@ use crate::{
     },
 };
 
-/// Lists the processes of these programs, in the order in which a shell sorts `/proc`.
 pub fn list(world: &World, name: &HostName, programs: &[Program]) -> Done {
-    let Some(host) = world.hosts.get(name) else { return Done::default() };
+    Done::out(find(world, name, programs).iter().map(text).collect::<String>())
+}
+
+/// The processes of these programs, in the order in which a shell sorts `/proc`.
+pub(super) fn find(world: &World, name: &HostName, programs: &[Program]) -> Vec<Process> {
+    let Some(host) = world.hosts.get(name) else { return Vec::new() };
     let wanted = |program: &str| programs.iter().copied().find(|p| p.name() == program);
     let mut found: Vec<Process> = Vec::new();
     for (unit, state) in host.units.iter().filter(|(_, unit)| unit.is_active()) {
@@ -59,9 +63,21 @@ pub fn list(world: &World, name: &HostName, programs: &[Program]) -> Done {
             });
         }
     }
+    if let Some((pid, pod)) = wanted("kube-proxy").and_then(|_| kube_proxy::on(world, name)?.pod) {
+        found.push(Process {
+            program: Program::Proxy,
+            pid,
+            start: pid.into(),
+            cgroup: format!("/kubepods/besteffort/pod{pod}/{}", sha256_hex(pod.as_bytes())),
+            ports: ports(world, name, "", Program::Proxy),
+            args: vec!["/usr/local/bin/kube-proxy".into(), "--config=/var/lib/kube-proxy/config.conf".into()],
+            env: BTreeMap::new(),
+            started_in: None,
+        });
+    }
     add_workers(world, name, &mut found);
     found.sort_by_key(|process| process.pid.to_string());
-    Done::out(found.iter().map(text).collect::<String>())
+    found
 }
 
 /// Simulated processes use nothing, have no limits and never wait.
@@ -85,7 +101,7 @@ fn ports(world: &World, host: &HostName, unit: &str, program: Program) -> Vec<u1
     }
     if program == Program::Proxy {
         // For metrics and health.
-        return vec![10249, 10256];
+        return vec![kube_proxy::PORT, 10256];
     }
     if let Some(own) = world.kube.processes.iter().find(|p| &p.host == host && p.is_unit && p.pod == unit) {
         return own.open_port(world.clock.now()).into_iter().collect();

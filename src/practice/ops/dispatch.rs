@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     Done, balancer, check_depth, components, container, databases, files, firewall, holders, lock, look, node_setup,
-    package, pods, restore, tree, users,
+    package, pods, restore, test_start, timer, tree, users,
 };
 use crate::{
     cluster::HostName,
@@ -61,7 +61,8 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::KubeadmAddon { name, .. } => kube::kubeadm::addon(host, name),
         // The simulated hosts have no pod network, no counters, and no kubeadm with a dry run.
         Look::PodTraffic { .. } | Look::Drops | Look::DiskUsage { .. } => Done::out(""),
-        Look::TestStart(_) | Look::KubeadmManifest { .. } => Done::not_there(),
+        Look::KubeadmManifest { .. } => Done::not_there(),
+        Look::TestStart(test) => test_start::run(world, host, test),
         Look::KubeadmPhases => kube::kubeadm::phases(host),
         Look::NodeSetup { runtime, images } => node_setup::read(world, host, runtime, images),
         Look::EtcdVersion { bin } => look::etcd_version(host, bin),
@@ -150,7 +151,8 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
         Do::RestoreBalancerFile { path, backup, balancer } => {
             balancer::restore(world, name, path, backup, balancer.as_ref())?;
         }
-        Do::SetSysctl { .. } | Do::Timer { .. } => {}
+        Do::SetSysctl { .. } => {}
+        Do::Timer { verb, timer } => timer::run(world, name, *verb, timer)?,
         Do::SetNonlocalBind { is_ipv6, is_on } => balancer::set_nonlocal_bind(host, *is_ipv6, *is_on),
         Do::AcquireLock { holder, lease, over } => return lock::acquire(host, holder, *lease, over.as_ref()),
         Do::RenewLock { holder, lease } => return lock::acquire(host, holder, *lease, None),

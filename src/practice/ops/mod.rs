@@ -15,6 +15,8 @@ mod node_setup;
 mod package;
 mod pods;
 mod restore;
+mod test_start;
+pub mod timer;
 mod tree;
 pub(super) mod users;
 
