@@ -5,6 +5,7 @@ mod masters;
 mod mistakes;
 mod output;
 mod scenario_files;
+mod settings;
 mod shell;
 mod unreachable;
 mod unwritable;

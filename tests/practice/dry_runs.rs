@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use banister::{
     app::{Home, Session},
+    change::settings::Preset,
     cluster::{
         Node, Role,
         file::{self, Edit},
@@ -16,9 +17,10 @@ use banister::{
     inspect::{Checked, show::Detail},
     practice::{Options, Practice, Scenario, build, take_out_of_balancer},
     procedures::{
-        BackUp, Circumstances, Conclusion, Defrag, Extend, Goal, Masters, Prepared, Renew, Repair, Restore, Rotate,
-        Sans, Tally, Task, Undo, UndoState,
+        Adopt, BackUp, Circumstances, Conclusion, Defrag, Encrypt, Extend, Goal, Masters, Prepared, Renew, Repair,
+        Restore, Rotate, Sans, Tally, Task, Undo, UndoState,
     },
+    steps::{encryption::Wanted, settings::adopt::Disputes},
     ui::{Theme, plain},
 };
 use tempfile::TempDir;
@@ -26,6 +28,7 @@ use tokio::sync::mpsc;
 
 use super::{
     matrix::in_still_time,
+    settings::{preset, set},
     stories::{
         advice::{dead_end, dead_end_of_result},
         agreement::{Announced, Executed, refusal},
@@ -38,12 +41,12 @@ use crate::support::{
     sample::quick_or_full,
 };
 
-const COMMANDS: &str =
-    "apply,add,remove,replace,renew,renew --all,repair,restore,backup,defrag,san,ca extend,ca rotate,undo";
+const COMMANDS: &str = "apply,add,remove,replace,renew,renew --all,repair,restore,backup,defrag,san,ca extend,ca rotate,undo,\
+     config set,config set --preset,config adopt,encryption enable,encryption rotate";
 
 /// The pairs of the gate: each scenario with its commands.
-const SAMPLE: [(&str, &str); 14] = [
-    ("full-etcd", "renew --all,defrag,repair,san,backup,apply"),
+const SAMPLE: [(&str, &str); 17] = [
+    ("full-etcd", "renew --all,defrag,repair,san,backup,apply,config set"),
     ("dead-master", "renew --all,apply,repair,backup,defrag,ca rotate"),
     ("dead-endpoint", "renew"),
     ("lost-quorum", "renew --all,renew,restore,repair,backup,apply"),
@@ -57,6 +60,9 @@ const SAMPLE: [(&str, &str); 14] = [
     ("ca-expiring", "ca extend"),
     ("leaked-key", "ca rotate"),
     ("external-etcd", "defrag"),
+    ("manual-edits", "config set,config set --preset,config adopt"),
+    ("plain-secrets", "encryption enable,encryption rotate"),
+    ("old-key", "encryption rotate,encryption enable"),
 ];
 
 /// The number of tests that share the pairs.
@@ -74,6 +80,11 @@ fn goal(command: &str) -> Goal {
         "san" => Sans::of(vec!["k8s.example.com".parse().unwrap()], false).into(),
         "ca extend" => Extend::default().into(),
         "ca rotate" => Rotate::default().into(),
+        "config set" => set("apiserver.event-ttl=2h kubelet.maxPods=200").into(),
+        "config set --preset" => preset(Preset::Audit, "").into(),
+        "config adopt" => Adopt(Disputes::PerHost).into(),
+        "encryption enable" => Encrypt(Wanted::Enable).into(),
+        "encryption rotate" => Encrypt(Wanted::Rotate).into(),
         "undo" => Undo.into(),
         _ => panic!("unknown command {command}"),
     }

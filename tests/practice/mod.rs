@@ -70,6 +70,7 @@ mod rollout;
 mod round_trips;
 mod scale_out;
 mod secrets;
+mod settings;
 mod shell;
 mod short_forms;
 mod split;

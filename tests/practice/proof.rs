@@ -9,7 +9,7 @@ use banister::{
         Code, Finding, Observed, Severity,
         function::{Gap, Test},
     },
-    practice::units,
+    practice::{Scenario, units},
     procedures::{BackUp, Goal, Masters, Renew, Repair},
 };
 use serde_json::{Value, json};
@@ -189,6 +189,24 @@ async fn a_pod_that_waits_counts_if_all_nodes_are_full() {
         refused("0/4 nodes are available: 1 Too many pods, 3 node(s) had untolerated taint."),
     );
     assert_only(&outage, Code::NoNodeOpen, Severity::Block, "maxPods").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pod_that_waits_for_its_anti_affinity_on_a_single_master_is_no_fault() {
+    let mut scenario = Scenario { keys: 3, ..Scenario::find("kubeadm").unwrap().unchanged() };
+    scenario.cluster["masters"].as_sequence_mut().unwrap().truncate(1);
+    scenario.cluster.remove("workers");
+    let outage = Outage::of(&scenario);
+    let wait_for = |why: &str| {
+        let message = format!("0/1 nodes are available: 1 node(s) {why}.");
+        let refusal =
+            json!({ "type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": message });
+        add_pending(&outage, "cart", None, json!({ "conditions": [refusal] }));
+    };
+    wait_for("didn't match pod anti-affinity rules");
+    assert_eq!(of_function(&outage).await, []);
+    wait_for("had untolerated taint {node-role.kubernetes.io/control-plane: }");
+    assert_only(&outage, Code::NoNodeOpen, Severity::Block, "has the taint").await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -33,19 +33,19 @@ use banister::{
     procedures::Restore,
     procedures::Task,
     procedures::Undo,
-    procedures::{Defrag, Extend, Masters, Repair, Rotate, Sans},
+    procedures::{Adopt, Defrag, Encrypt, Extend, Masters, Repair, Rotate, Sans},
     remote::script::lock::Lock,
-    steps::clients::balancer,
+    steps::{clients::balancer, settings::adopt::Disputes},
 };
 use tokio::sync::{Notify, mpsc};
 
 use super::{
     agreement::{Announced, Executed, refusal},
-    events::{Command, End, Transition, Verb},
+    events::{Command, Config, End, Transition, Verb},
     judge::{self, Broken, Vitals, Wrong},
 };
-use crate::practice::others;
 use crate::practice::restore::referee::{Referee, forgotten};
+use crate::practice::{others, settings};
 
 /// No command takes so long, even if several waits time out.
 const ENDLESS: Duration = Duration::from_hours(3);
@@ -189,6 +189,11 @@ impl Attendant {
                 rotate.into()
             }
             Verb::Transition(Transition::Repair) => Repair::default().into(),
+            Verb::Config(Config::Set(typed)) => settings::set(typed).into(),
+            Verb::Config(Config::Unset(typed)) => settings::unset(typed).into(),
+            Verb::Config(Config::Preset(preset)) => settings::preset(preset, "").into(),
+            Verb::Config(Config::Adopt) => Adopt(Disputes::PerHost).into(),
+            Verb::Encryption(wanted) => Encrypt(wanted).into(),
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
         let task = Task { goal, stop_after };

@@ -3,9 +3,11 @@
 use std::{fmt, num::NonZeroUsize};
 
 use banister::{
+    change::settings::Preset,
     cluster::HostName,
     engine::{Phase, confirm::Choice, questions::Style},
     inspect::restore::Overwrite,
+    steps::encryption::Wanted,
 };
 
 use super::shape::Shape;
@@ -71,6 +73,16 @@ pub enum Verb {
     Defrag,
     Undo,
     Transition(Transition),
+    Config(Config),
+    Encryption(Wanted),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Config {
+    Set(&'static str),
+    Unset(&'static str),
+    Preset(Preset),
+    Adopt,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -142,6 +154,8 @@ pub enum Change {
     LosesData(Master),
     /// All running members lose their data, and start again without it.
     StartsEmpty,
+    /// Nobody does anything until the rollback timers of killed runs have fired.
+    TimersFire,
     /// Clients raise the revision by this number.
     Writes(usize),
     /// Secrets are encrypted with a new key, and the old key is dropped.
@@ -182,6 +196,8 @@ impl Verb {
             Self::Defrag => "defrag",
             Self::Undo => "undo",
             Self::Transition(_) => "transition",
+            Self::Config(_) => "config",
+            Self::Encryption(_) => "encryption",
         }
     }
 }
@@ -215,6 +231,8 @@ impl fmt::Display for Command {
             Verb::Backup { keep: Some(keep) } => write!(f, " --keep {keep}")?,
             Verb::Renew(None) => write!(f, " --all")?,
             Verb::Transition(which) => write!(f, " {which:?}")?,
+            Verb::Config(which) => write!(f, " {which:?}")?,
+            Verb::Encryption(which) => write!(f, " {which:?}")?,
             Verb::Backup { keep: None } | Verb::Defrag | Verb::Undo => {}
         }
         if self.style != Style::Flags {
@@ -262,6 +280,7 @@ impl fmt::Display for Change {
             Self::Snapshot(master) => write!(f, "cron saves a snapshot on {master}"),
             Self::LosesData(master) => write!(f, "{master} loses etcd's data"),
             Self::StartsEmpty => write!(f, "etcd loses all its data and starts empty"),
+            Self::TimersFire => write!(f, "the rollback timers fire"),
             Self::Writes(count) => write!(f, "clients write {count} times"),
             Self::KeyRotates { name } => {
                 write!(f, "the encryption key is rotated to {name}, and the old one is dropped")

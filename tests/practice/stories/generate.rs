@@ -3,13 +3,15 @@
 use std::{collections::BTreeSet, num::NonZero};
 
 use banister::{
+    change::settings::Preset,
     engine::{Pace, Phase, confirm::Choice, questions::Style},
     inspect::restore::Overwrite,
     procedures::RoundChoice,
+    steps::encryption::Wanted,
 };
 
 use super::{
-    events::{Change, Command, Edit, End, Event, JumpHost, Master, Source, Story, Transition, Verb, Which},
+    events::{Change, Command, Config, Edit, End, Event, JumpHost, Master, Source, Story, Transition, Verb, Which},
     shape::{Layout, Names, Shape, Urls},
 };
 
@@ -57,6 +59,9 @@ pub fn story(seed: u64) -> Story {
     }
     if seed % 8 == 6 {
         return Story { shape, events: author.transitions() };
+    }
+    if seed % 32 == 10 {
+        return Story { shape, events: author.settings() };
     }
     let mut events: Vec<_> = (0..length).map(|_| author.event()).collect();
     if seed % 4 == 1 {
@@ -225,6 +230,40 @@ impl Author {
                 _ => {}
             }
             events.push(Event::uninterrupted(which, Verb::Transition(transition)));
+        }
+        events
+    }
+
+    /// Settings change and Secrets get new keys. Each command may be interrupted, and is repeated before or after the timers fire.
+    fn settings(&mut self) -> Vec<Event> {
+        let which = Which::First;
+        let change = |change| Event::Change(which, change);
+        let mut events: Vec<_> = (0..self.dice.below(2)).map(|_| self.event()).collect();
+        let mut all = [Wanted::Enable, Wanted::Rotate].map(Verb::Encryption).to_vec();
+        for _ in 0..3 {
+            let config = self.dice.one_of(&[
+                Config::Set("apiserver.event-ttl=2h kubelet.maxPods=200"),
+                Config::Set("controller-manager.kube-api-burst=60 etcd.max-request-bytes=3000000"),
+                Config::Unset("apiserver.event-ttl"),
+                Config::Preset(Preset::Audit),
+                Config::Preset(Preset::EtcdQuota),
+                Config::Preset(Preset::GracefulShutdown),
+                Config::Adopt,
+            ]);
+            all.insert(self.dice.below(all.len() + 1), Verb::Config(config.unwrap()));
+        }
+        for verb in all {
+            let master = Master(1 + self.dice.below(self.shape.masters));
+            events.extend((verb == Verb::Config(Config::Adopt)).then_some(change(Change::EditApiserver(master))));
+            events.push(self.command(which, verb.clone()));
+            match self.dice.below(10) {
+                0 | 1 => events.push(self.command(which, Verb::Undo)),
+                2 => events.push(self.command(which, Verb::Renew(None))),
+                3 | 4 => events.extend([Change::Dies(master), Change::Returns(master)].map(change)),
+                5..8 => events.push(change(Change::TimersFire)),
+                _ => {}
+            }
+            events.push(Event::uninterrupted(which, verb));
         }
         events
     }
@@ -413,9 +452,9 @@ impl Author {
                     guess.finish();
                 }
             }
-            Verb::Backup { .. } | Verb::Defrag => {}
+            Verb::Backup { .. } | Verb::Defrag | Verb::Encryption(_) => {}
             Verb::Renew(Some(30)) if self.shape.days_left != Some(20) => {}
-            Verb::Restore { .. } | Verb::Renew(_) | Verb::Transition(_) => {
+            Verb::Restore { .. } | Verb::Renew(_) | Verb::Transition(_) | Verb::Config(_) => {
                 self.can_undo.push(Undoable { from, added: Vec::new() });
             }
             Verb::Undo if self.can_undo.is_empty() || self.dice.percent(8) => {}
@@ -445,6 +484,8 @@ impl Author {
             Verb::Backup { .. } => (2, 10),
             Verb::Restore { .. } => (5, 15 + 12 * self.shape.masters),
             Verb::Renew(_) | Verb::Transition(_) => (5, 12 + 12 * self.shape.masters),
+            Verb::Config(_) => (3, 2 + 5 * self.shape.masters),
+            Verb::Encryption(_) => (6, 8 + 14 * self.shape.masters),
             Verb::Defrag => (4, 3 + 4 * self.shape.masters),
             Verb::Undo => (3 * scale, 16 * scale),
         };

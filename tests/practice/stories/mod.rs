@@ -40,7 +40,8 @@ use command::Ending;
 use events::{Event, Verb};
 use play::{Played, play};
 
-const VERBS: [&str; 7] = ["apply", "backup", "defrag", "renew", "restore", "transition", "undo"];
+const VERBS: [&str; 9] =
+    ["apply", "backup", "config", "defrag", "encryption", "renew", "restore", "transition", "undo"];
 
 /// Number of stories in the release tier, and on request.
 const SAMPLE: usize = 100;

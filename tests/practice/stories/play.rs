@@ -230,6 +230,7 @@ impl Site {
         });
         let etcd_id = || self.practice.with(|world| referee::current(world).id);
         let etcd_before = etcd_id();
+        let were_readable = self.practice.with(|world| encryption::secrets_are_readable(world));
         let forgotten = self.practice.with(|world| referee::forgotten(world, &session.cluster));
         let (attendant, ended) =
             Attendant::attend(&self.practice, session, command, snapshot(&command.verb, backups)).await;
@@ -275,6 +276,8 @@ impl Site {
             }
         } else if health.has_leader && !now.has_leader && !attendant.outage_was_announced() {
             wrong(Broken::QuorumEnded, "the voters run, but elect no leader".into())
+        } else if were_readable && !self.practice.with(|world| encryption::secrets_are_readable(world)) {
+            wrong(Broken::SecretsUnreadable, told.ended.to_string())
         } else if !mismatched.is_empty() {
             wrong(Broken::CertificateBesideAnotherKey, mismatched.join(", "))
         } else if told.ended.ending == Ending::Done && !worse.is_empty() {
@@ -329,7 +332,13 @@ impl Site {
         let members = self.practice.with(|world| judge::members(world));
         let may_leave = |master: &Master| match verb {
             Verb::Apply(_) => self.file.masters.get(master) == Some(&Listed::Removed),
-            Verb::Backup { .. } | Verb::Defrag | Verb::Renew(_) | Verb::Restore { .. } | Verb::Transition(_) => false,
+            Verb::Backup { .. }
+            | Verb::Defrag
+            | Verb::Renew(_)
+            | Verb::Restore { .. }
+            | Verb::Transition(_)
+            | Verb::Config(_)
+            | Verb::Encryption(_) => false,
             Verb::Undo => !self.founders.contains(&master.name()),
         };
         // The other jump host can have added the member. Then this undo only stops the control plane that its run has started.
@@ -347,6 +356,9 @@ impl Site {
     async fn change(&mut self, change: Change) {
         self.can_undo = None;
         self.has_one_history &= !matches!(change, Change::StartsEmpty | Change::LosesData(_));
+        if change == Change::TimersFire {
+            tokio::time::sleep(Duration::from_secs(181)).await;
+        }
         if change == Change::CertsRenew(None) {
             // One after the other, as kubeadm's guide says.
             for master in self.shape.hosts() {
@@ -390,6 +402,7 @@ impl Site {
                     fault.fix(world, &self.practice.cluster);
                 }
             }
+            Change::TimersFire => {}
             Change::Writes(count) => (0..count).for_each(|_| workload::write(world, "counter")),
             Change::KeyRotates { name } => {
                 rotate_key(world, name);

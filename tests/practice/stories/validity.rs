@@ -8,10 +8,11 @@ use banister::{
     inspect::restore::Overwrite,
     pki::CertInfo,
     practice::{files::sha256, host::Host, tls, world::World},
+    steps::encryption::Wanted,
 };
 
 use super::{
-    events::{Edit, Source, Transition, Verb, Which},
+    events::{Config, Edit, Source, Transition, Verb, Which},
     judge::{self, Health},
     shape::{File, Listed},
     workload,
@@ -41,10 +42,16 @@ impl Situation<'_> {
             Verb::Backup { .. } => self.lists_all(&members),
             Verb::Renew(_) => file_is_exact && !self.file.has_unrenewable_certificates(),
             Verb::Defrag | Verb::Transition(Transition::AddSan | Transition::Extend) => file_is_exact,
+            Verb::Config(Config::Set(_) | Config::Unset(_) | Config::Preset(_)) | Verb::Encryption(Wanted::Enable) => {
+                file_is_exact && self.world.timers.is_empty()
+            }
             Verb::Undo => file_is_exact && self.follows_own_change,
             // The masters may no longer have the encryption key of a bare snapshot.
-            // The other transitions depend on the layout and on the current round.
-            Verb::Restore { source: Source::Snapshot(_), .. } | Verb::Transition(_) => false,
+            // The other commands depend on the layout, and on the current round or key.
+            Verb::Restore { source: Source::Snapshot(_), .. }
+            | Verb::Transition(_)
+            | Verb::Config(Config::Adopt)
+            | Verb::Encryption(Wanted::Rotate) => false,
             Verb::Restore { overwrite, .. } => file_is_exact && self.has_backup && *overwrite == Overwrite::Always,
         };
         is_valid

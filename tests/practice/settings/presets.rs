@@ -1,0 +1,64 @@
+//! The ready-made changes.
+
+use banister::{change::settings::Preset, engine::Outcome, practice::Fault};
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+
+use super::{cluster, preset, serving, stored};
+use crate::{
+    practice::restore::{outage::MASTERS, referee},
+    support::sample::sample,
+};
+
+const ISSUER: &str = "https://login.example.com";
+
+#[tokio::test(start_paused = true)]
+async fn each_master_records_a_test_request_in_its_audit_log() {
+    for layout in sample(["kubeadm", "etcd-3.4", "kubespray", "kubeasz"]) {
+        let mut outage = cluster(layout);
+        outage.finish(preset(Preset::Audit, "")).await;
+        for master in &outage.file.masters.keep {
+            let log = outage.desk.practice.read_text(&format!("{}:/var/log/kubernetes/audit/audit.log", master.name));
+            assert!(log.unwrap().contains("banister-audit-"));
+        }
+        assert!(layout != "kubeadm" || stored(&outage, "kubeadm-config").contains("extraVolumes"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn oidc_is_verified_with_a_token_on_each_master() {
+    let mut outage = cluster("kubeadm");
+    let mut oidc =
+        preset(Preset::Oidc, &format!("apiserver.oidc-issuer-url={ISSUER} apiserver.oidc-client-id=kubernetes"));
+    let file = outage.desk.home.path().join("token");
+    oidc.0.token_file = Some(file.clone());
+    for (audience, outcome, masters) in [("other", Outcome::Failed, 0), ("kubernetes", Outcome::Done, MASTERS.len())] {
+        let claims = format!(r#"{{"iss":"{ISSUER}","aud":"{audience}","sub":"li"}}"#);
+        std::fs::write(&file, ["{}", &claims, "practice"].map(|part| URL_SAFE_NO_PAD.encode(part)).join(".")).unwrap();
+        outage.run_all(oidc.clone()).await.ends(outcome);
+        assert_eq!(serving(&outage, "kube-apiserver", "oidc-groups-prefix", Some("oidc:")), masters);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_larger_quota_ends_the_alarm_of_a_full_etcd() {
+    for is_full in [false, true] {
+        let mut outage = cluster("kubeadm");
+        if is_full {
+            outage.desk.practice.strike(&Fault::DatabaseFull);
+        }
+        outage.finish(preset(Preset::EtcdQuota, "")).await;
+        outage.desk.practice.with(|world| {
+            assert_eq!(world.etcd.processes.iter().map(|one| one.config.quota).collect::<Vec<_>>(), [8 << 30; 3]);
+            assert!(referee::current(world).alarms.is_empty());
+        });
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_graceful_shutdown_is_watched_on_one_master() {
+    for layout in sample(["kubeadm", "kubeasz"]) {
+        let mut outage = cluster(layout);
+        outage.finish(preset(Preset::GracefulShutdown, "")).await.says("the load balancer checks /readyz");
+        assert_eq!(serving(&outage, "kube-apiserver", "shutdown-delay-duration", Some("15s")), 3);
+    }
+}
