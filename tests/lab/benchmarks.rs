@@ -37,6 +37,7 @@ mod renew;
 mod restore;
 mod results;
 mod rpm;
+mod settings;
 mod speed;
 mod ssh;
 mod terminal;

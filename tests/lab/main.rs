@@ -36,6 +36,7 @@ mod renew;
 mod restore;
 mod results;
 mod rpm;
+mod settings;
 mod ssh;
 mod terminal;
 mod troubled;

@@ -204,7 +204,7 @@ impl Subject<'_> {
                 let unknown = unknown_fields(&why).pop_first();
                 match fields.iter().find(|one| unknown.is_some_and(|unknown| one.key.name.contains(unknown))) {
                     Some(Field { key, .. }) => self.refuse_name(&key.name, similar(&key.name)),
-                    None => self.refuse_value(&why, None),
+                    None => self.refuse_value(&why.replace(&TestStart::path_of(0), trs!("the new file")), None),
                 }
             }
         }

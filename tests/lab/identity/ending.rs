@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The file with the path of the first backup.
-const BACKUP: &str = "backup-path";
+pub const BACKUP: &str = "backup-path";
 
 const JOIN_COMMAND: &str = "kubeadm token create --print-join-command \
     --certificate-key $(kubeadm init phase upload-certs --upload-certs | tail -n 1)";
@@ -50,6 +50,13 @@ pub fn the_first_backup_is_restored(story: &Story) {
 }
 
 pub fn all_hosts_reboot(story: &Story) {
+    reboot_and_verify(story);
+    for master in &story.lab.masters {
+        sans::assert_added_on(&story.lab, master);
+    }
+}
+
+pub fn reboot_and_verify(story: &Story) {
     let lab = &story.lab;
     lab.lab(["reboot", "--all"]);
     let since = Timestamp::now().as_second();
@@ -64,9 +71,6 @@ pub fn all_hosts_reboot(story: &Story) {
             let rules = lab.on("node01", "iptables-legacy-save; iptables-nft-save; nft list ruleset; true");
             if rules.contains("default/kubernetes") { Ok(()) } else { Err(rules) }
         });
-    }
-    for master in &lab.masters {
-        sans::assert_added_on(lab, master);
     }
     story.operator.desk.run(&["check"], &story.file()).with_code(0);
 }

@@ -63,6 +63,19 @@ impl Story {
         self.operator.desk.run(&[command, &APPROVED[..]].concat(), &self.file())
     }
 
+    /// Like [`Self::run`], for a command whose `settings` follow its target.
+    pub fn run_with(&self, command: &[&str], settings: &[&str]) -> Ran {
+        self.until(command, settings, |_| false)
+    }
+
+    /// The same, but kills banister at a line of its output.
+    pub fn until(&self, command: &[&str], settings: &[&str], kill: impl FnMut(&str) -> bool) -> Ran {
+        let file = self.file();
+        let words = [command, &[file.to_str().expect("UTF-8")], &APPROVED, settings].concat();
+        let (last, words) = words.split_last().expect("a word");
+        self.operator.desk.until(words, last.as_ref(), kill)
+    }
+
     /// Starts such a command, and kills it at the first action of a step.
     pub fn kill_in(&self, step: &str, command: &[&str]) {
         let is_there = |line: &str| line.contains(step) && line.contains(": action ");

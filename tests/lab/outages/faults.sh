@@ -20,18 +20,19 @@ list_faults() {
   done <"$STATE/files"
   for path in /etc/kubernetes/manifests/*; do
     [[ -f $path ]] || continue
-    for way in move-manifest delete-manifest break-manifest wrong-flag wrong-image; do echo "slow $way:$path"; done
+    for way in {move,delete,break,copy}-manifest wrong-flag wrong-image; do echo "slow $way:$path"; done
   done
   for program in "${PROGRAMS[@]}"; do
     systemctl --quiet is-active "$program" || continue
     printf '%s\n' "slow stop:$program" "slow mask:$program" "quick disable:$program" "quick chmod:$program"
   done
   printf 'slow %s\n' {zero-page,truncate-database,break-wal,move-data,read-only}:data take-port:{6443,2380} rename:host \
-    {drop,reject}-port:6443 delete-node:node webhook:all remove:/etc/kubernetes/pki
+    {drop,reject}-port:6443 delete-node:node webhook:all remove:/etc/kubernetes/pki \
+    {lose-config,lose-resolver}:/var/lib/kubelet/config.yaml drop-port:2379
   [[ -e /var/lib/kubelet/kubeadm-flags.env ]] || return 0
   printf 'slow %s\n' removed-flag:/var/lib/kubelet/kubeadm-flags.env disable-cri:/etc/containerd/config.toml \
-    {wrong-socket,lose-config,lose-resolver}:/var/lib/kubelet/config.yaml lose-name:/etc/hosts proxy:kubelet \
-    {unmounted-policy,copy-manifest}:/etc/kubernetes/manifests/kube-apiserver.yaml drop-port:2379 no-forwarding:host \
+    wrong-socket:/var/lib/kubelet/config.yaml lose-name:/etc/hosts proxy:kubelet \
+    unmounted-policy:/etc/kubernetes/manifests/kube-apiserver.yaml no-forwarding:host \
     delete-binding:{system:kube-scheduler,system:kube-controller-manager,kubeadm:node-proxier} \
     delete-object:{configmap,serviceaccount,daemonset}/kube-proxy
 }

@@ -8,17 +8,22 @@ mod ca;
 #[path = "../../support/delay.rs"]
 mod delay;
 mod distance;
+mod encryption;
 mod ratio;
 mod renew;
 mod replace;
 mod restore;
 
-pub const BENCHMARKS: [(&str, fn()); 9] = [
+pub const BENCHMARKS: [(&str, fn()); 10] = [
     ("speed::add::three_masters_become_five", add::three_masters_become_five),
     ("speed::add::the_same_with_the_default_grace_period", add::the_same_with_the_default_grace_period),
     ("speed::ansible::a_hundred_hosts_beside_ansible", ansible::a_hundred_hosts_beside_ansible),
     ("speed::ca::the_cas_are_extended_and_rotated", ca::the_cas_are_extended_and_rotated),
     ("speed::distance::check_with_a_round_trip_of_100_ms", distance::check_with_a_round_trip_of_100_ms),
+    (
+        "speed::encryption::the_key_is_rotated_with_1000_and_10000_secrets",
+        encryption::the_key_is_rotated_with_1000_and_10000_secrets,
+    ),
     ("speed::renew::an_expired_cluster_is_renewed", renew::an_expired_cluster_is_renewed),
     ("speed::renew::a_renewal_is_undone", renew::a_renewal_is_undone),
     ("speed::replace::a_dead_master_is_replaced", replace::a_dead_master_is_replaced),
