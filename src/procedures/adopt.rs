@@ -61,7 +61,7 @@ impl Adopt {
 
 impl Procedure for Adopt {
     fn profile(&self) -> Profile {
-        Profile { listing: Listing::Never, ..Profile::new("adopt", trs!("Keep manual edits")) }
+        Profile { listing: Listing::Indirect, ..Profile::new("adopt", trs!("Keep manual edits")) }
     }
 
     fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {

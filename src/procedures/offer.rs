@@ -186,7 +186,7 @@ impl Situation<'_> {
     /// The procedures, sorted by their ids, then the edits of the cluster file.
     pub fn as_json(&self) -> Vec<Value> {
         let mut goals = Goal::all();
-        goals.retain(|goal| goal.profile().listing != Listing::Never);
+        goals.retain(|goal| goal.profile().listing == Listing::Always);
         goals.sort_by_key(|goal| goal.id());
         let procedures = goals.iter().map(|goal| ActionJson::new(goal.id(), goal.offer(self).verdict));
         let none_is_empty = || Verdict::No("no master is empty, or another one is dead".into());

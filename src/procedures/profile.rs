@@ -35,6 +35,8 @@ pub enum Nature {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Listing {
     Always,
+    /// It is a command of its own, but only the line of another procedure leads to it.
+    Indirect,
     /// It is a part of another command, and is not among the actions in JSON either.
     Never,
 }
