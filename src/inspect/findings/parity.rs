@@ -85,7 +85,7 @@ fn check_edits(view: &View<'_>, parity: &Parity) {
                  upgrade regenerates the files from kubeadm's ConfigMaps."
             ),
             tr!(
-                "Run `banister config adopt {cluster}` to keep them. It restarts nothing.",
+                "To keep them, run `banister config adopt {cluster}` if all hosts have the same edits, and otherwise add --from HOST or --per-host. It restarts nothing.",
                 cluster = view.cluster.argument()
             ),
         );
