@@ -4,6 +4,7 @@ use crate::{
     engine::{PhasedStep, Probe},
     guard::Impact,
     inspect::{Code, Finding, Observed, Remedy, Severity},
+    steps::defrag,
 };
 
 async fn writes_to_api(step: &PhasedStep) -> bool {
@@ -25,7 +26,8 @@ async fn writes_to_api(step: &PhasedStep) -> bool {
 pub(super) async fn blocker(observed: &Observed, steps: &[PhasedStep]) -> Option<Finding> {
     let mut findings = observed.findings.iter().flat_map(Finding::with_causes);
     let alarm = findings.find(|finding| finding.code == Code::EtcdAlarm && finding.remedy == Some(Remedy::Defrag))?;
-    for step in steps.iter().filter(|step| step.host_answers()) {
+    let before_cure = steps.iter().take_while(|step| step.about().kind != defrag::alarm::ABOUT.kind);
+    for step in before_cure.filter(|step| step.host_answers()) {
         if writes_to_api(step).await {
             let why = tr!(
                 "Step {step} must write to the API, but etcd refuses all writes until it has space again.",
