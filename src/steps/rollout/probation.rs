@@ -40,6 +40,12 @@ impl Progress {
         })
     }
 
+    /// Whether the timer of a host would restart its etcd. After an interruption, the change itself may no longer do so.
+    pub(super) fn may_roll_back_etcd(&self, progress: &HostProgress) -> bool {
+        let mut proofs = self.proofs_of.get(&progress.restarts.node.name).into_iter().flatten();
+        proofs.any(|proof| proof.claim.program() == Some(Program::Etcd))
+    }
+
     pub(super) fn plan_probation(&self, cx: &Ctx, progress: &HostProgress, writes: &HostWrites, plan: &mut Plan) {
         let restarts = &progress.restarts;
         let host = &restarts.node.name;
