@@ -24,12 +24,25 @@ fn encryption_status_counts_the_secrets_of_each_key() {
 
 #[test]
 #[ignore = "gate"]
+fn each_scenario_has_its_own_command() {
+    for (scenario, words) in [
+        ("manual-edits", "kubeadm's settings match"),
+        ("plain-secrets", "every apiserver has read all secrets"),
+        ("old-key", "every apiserver has read all secrets"),
+    ] {
+        assert_has(
+            &exits(&Home::new(), &format!("practice {scenario} --fast --no-tui --auto-approve all"), 0).out,
+            &[words],
+        );
+    }
+}
+
+#[test]
+#[ignore = "gate"]
 fn a_change_ends_with_what_was_verified() {
     for (line, words) in [
-        ("config set practice:manual-edits apiserver.event-ttl=2h", "runs with --event-ttl=2h"),
         ("config set practice:manual-edits --preset graceful-shutdown", "still serves requests"),
         ("config adopt practice:manual-edits --per-host", "--patches"),
-        ("encryption rotate practice:old-key", "every apiserver has read all secrets"),
     ] {
         let out = exits(&Home::new(), &format!("{line} --no-tui --auto-approve all"), 0).out;
         assert_has(out.split_once("[result]").unwrap().1, &[words]);

@@ -1,6 +1,11 @@
 //! The ready-made changes.
 
-use banister::{change::settings::Preset, engine::Outcome, practice::Fault};
+use banister::{
+    change::settings::Preset,
+    engine::Outcome,
+    practice::Fault,
+    procedures::{Task, Undo},
+};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 
 use super::{cluster, preset, serving, stored};
@@ -12,7 +17,7 @@ use crate::{
 const ISSUER: &str = "https://login.example.com";
 
 #[tokio::test(start_paused = true)]
-async fn each_master_records_a_test_request_in_its_audit_log() {
+async fn each_master_records_a_test_request_in_its_audit_log_until_an_undo() {
     for layout in sample(["kubeadm", "etcd-3.4", "kubespray", "kubeasz"]) {
         let mut outage = cluster(layout);
         outage.finish(preset(Preset::Audit, "")).await;
@@ -21,6 +26,8 @@ async fn each_master_records_a_test_request_in_its_audit_log() {
             assert!(log.unwrap().contains("banister-audit-"));
         }
         assert!(layout != "kubeadm" || stored(&outage, "kubeadm-config").contains("extraVolumes"));
+        Box::pin(outage.run(Task::whole(Undo))).await.ends(Outcome::Done);
+        assert_eq!(serving(&outage, "kube-apiserver", "audit-policy-file", None), outage.file.masters.keep.len());
     }
 }
 

@@ -96,3 +96,15 @@ async fn a_reboot_ends_the_timer_and_the_next_run_finishes_the_change() {
     outage.finish(set(TTL)).await;
     assert_eq!(get(&mut outage, "apiserver.event-ttl").await, TTL);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_second_run_confirms_a_member_of_etcd_that_has_restarted_already() {
+    const SETTING: &str = "etcd.max-request-bytes=3000000";
+    let operations = cluster("kubeadm").finish(set(SETTING)).await.operations;
+    let mut outage = cluster("kubeadm");
+    outage.kill =
+        operations.iter().position(|one| one.contains("confirm the change")).map(|at| Kill::AfterNumber(at - 1));
+    assert_eq!(outage.run_all(set(SETTING)).await.outcome, None);
+    outage.finish(set(SETTING)).await;
+    assert_eq!(get(&mut outage, "etcd.max-request-bytes").await, SETTING);
+}
