@@ -359,3 +359,8 @@
 "print the manifest that kubeadm generates for {name}": "输出 kubeadm 为 {name} 生成的清单"
 "send test traffic from pods": "从 Pod 发送测试流量"
 "measure the disk usage of {dirs}": "测量 {dirs} 的磁盘用量"
+"etcd's metrics do not include its quota": "etcd 的指标中没有配额"
+"start a timer that rolls this host back in {seconds} s": "启动定时器，在 {seconds} 秒后回滚此主机"
+"roll back the unconfirmed change": "回滚未确认的变更"
+"confirm the change, and stop the timer": "确认变更并停止定时器"
+"test the settings with a temporary {name}": "用临时的 {name} 测试配置"

@@ -637,3 +637,5 @@
 "Workloads to restart, as NAMESPACE/NAME, NAMESPACE/NAME:": "要重启的工作负载（命名空间/名称，以英文逗号分隔）："
 "Workloads that keep the old CA, as NAMESPACE/NAME, or all:": "保留旧 CA 的工作负载（命名空间/名称，或 all）："
 "Names or addresses to remove:": "要移除的名称或地址："
+"Settings, as COMPONENT.NAME=VALUE:": "配置项，格式为 COMPONENT.NAME=VALUE："
+"Settings to remove, as COMPONENT.NAME:": "要移除的配置项，格式为 COMPONENT.NAME："
