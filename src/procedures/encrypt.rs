@@ -16,7 +16,7 @@ use crate::{
     actions::ActionError,
     cluster::{BackupName, Cluster, Node},
     engine::{About, Phase, Remark},
-    inspect::{Checked, encryption::encryption_flag},
+    inspect::{Checked, Code, encryption::encryption_flag},
     remote::Program,
     steps::{
         Ctx,
@@ -90,6 +90,8 @@ impl Procedure for Encrypt {
 
     fn examine<'a>(&'a self, checked: &'a mut Checked, workplace: &'a Workplace) -> BoxFuture<'a, Examination> {
         Box::pin(async move {
+            // It recommends the command that is running.
+            Arc::make_mut(&mut checked.observed).findings.retain(|finding| finding.code != Code::EncryptionUnfinished);
             let Some(cx) = context(checked, workplace, blocks) else { return Examination::default() };
             let Some(planned) = self.plan(&cx).await.transpose() else {
                 return Examination {

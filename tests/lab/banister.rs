@@ -73,7 +73,8 @@ impl Desk {
 
     fn command(&self, arguments: &[&str], file: &Path) -> Command {
         let mut command = Command::new(BINARY);
-        let (words, flags) = arguments.split_at(if matches!(arguments, ["san" | "ca" | "config", ..]) { 2 } else { 1 });
+        let (words, flags) =
+            arguments.split_at(if matches!(arguments, ["san" | "ca" | "config" | "encryption", ..]) { 2 } else { 1 });
         command.args(words).arg(file).args(flags).envs(self.environment()).envs(self.variables.clone());
         // The tests read the lines of single actions.
         if flags.contains(&"--no-tui") {

@@ -139,7 +139,7 @@ fn of_value(Setting { key, wish }: &Setting, flags: &Flags, has_probes: bool) ->
             lost(&before.split(',').filter(|one| !one.is_empty()).collect::<Vec<_>>(), before)
         }
         (Program::ControllerManager, name @ "controllers") if is_set => {
-            lost(&["*"], if current(name).is_empty() { "*" } else { current(name) })
+            lost(&["*", "bootstrapsigner", "tokencleaner"], if current(name).is_empty() { "*" } else { current(name) })
         }
         (Program::Apiserver, "anonymous-auth") if is_set && !is_on(value) && has_probes => refuse(
             trs!(

@@ -8,7 +8,7 @@ use crate::{
     guard::{GuardError, Impact, MemberKey, Rule, Thing},
     inspect::{
         POD_PROGRAMS,
-        kubeadm::{CONTROL_PLANE, manifest},
+        kubeadm::{CONTROL_PLANE, PATCHES, manifest},
         read_running,
     },
     remote::{
@@ -264,8 +264,13 @@ impl Review<'_> {
             self.terms.impacts.contains(&Impact::OnHost(host.clone(), reloads))
         };
         let kube = &self.site.cluster.layout(host).kube;
-        let is_needed =
-            |path: &&Path| !is_of_balancer(path) && !self.is_spare_copy(host, path) && !is_further_pod(kube, path);
+        // Only an upgrade reads a patch.
+        let is_needed = |path: &&Path| {
+            !path.starts_with(PATCHES)
+                && !is_of_balancer(path)
+                && !self.is_spare_copy(host, path)
+                && !is_further_pod(kube, path)
+        };
         let what = match self.taken_away(host, effect).filter(is_needed) {
             Some(path) if !Thing::file(host, path).is_live() => path.display().to_string(),
             None if *effect == Effect::Uninstalls => trs!("its packages").into(),

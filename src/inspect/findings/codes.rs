@@ -128,6 +128,7 @@ codes! {
     KubeadmEtcd = "kubeadm.etcd-not-copyable",
     KubeadmAdmins = "kubeadm.no-admin-binding",
     KubeadmPhases = "kubeadm.phases-missing",
+    EncryptionUnfinished = "encryption.unfinished",
     KubeadmPatches = "kubeadm.patches",
     KubeadmPodDiffers = "kubeadm.manifest-differs",
     KubeadmPodUnknown = "kubeadm.manifest-unknown",

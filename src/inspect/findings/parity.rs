@@ -51,6 +51,14 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
         );
     }
     check_edits(view, parity);
+    if parity.has_unfinished_key {
+        view.on(None).warn(
+            Code::EncryptionUnfinished,
+            tr!("a change of the key that encrypts Secrets is unfinished"),
+            trs!("All Secrets are readable, but some may still have the old key or none."),
+            tr!("Run `banister encryption rotate {cluster}` to finish it.", cluster = view.cluster.argument()),
+        );
+    }
     let Some(model) = parity.model.as_ref().filter(|_| !new.is_empty()) else { return };
     for (node, outlook) in new.iter().filter_map(|node| Some((node, parity.new.get(&node.name)?))) {
         view.found.borrow_mut().extend(outlook.needs.iter().map(|need| need_blocker(node, model, need)));

@@ -11,6 +11,7 @@ use crate::{
     formats::flags::Flags,
     inspect::{
         Observed, POD_PROGRAMS,
+        encryption::Keyring,
         kubeadm::{ManualEdit, Settings, kubelet_config},
     },
     pki::San,
@@ -29,6 +30,8 @@ pub struct Parity {
     pub by_hand: BTreeMap<&'static str, Vec<String>>,
     /// The same for those that the patches of `config adopt` keep.
     pub patched: BTreeMap<&'static str, Vec<String>>,
+    /// Whether a master's encryption config is in the middle of a change of its key.
+    pub has_unfinished_key: bool,
     /// Text of kubelet's configuration file, as kubeadm writes it.
     pub plain_kubelet: Option<String>,
 }
@@ -53,6 +56,8 @@ pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: 
     let new = cluster.masters.target().filter(is_new);
     let new: Vec<_> = new.filter(|node| can_join && observed.host(&node.name).is_some()).collect();
     let mut parity = Parity::default();
+    let keyrings = Keyring::of_masters(cluster, observed, remote).await.unwrap_or_default();
+    parity.has_unfinished_key = keyrings.iter().any(|keyring| keyring.unfinished.is_some());
     if !can_join && staying(cluster, observed).len() < 2 {
         return parity;
     }

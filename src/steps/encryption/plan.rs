@@ -167,6 +167,11 @@ pub async fn plan(cx: &Ctx, wanted: Wanted) -> Result<Option<KeyChange>> {
     let installer = Installer::recognize(&cx.remote, &masters.iter().map(|node| &node.name).collect::<Vec<_>>()).await;
     let is_kubespray = installer == Some(Installer::Kubespray);
     let only_rewrites = wanted == Wanted::Enable && is_on && unfinished.is_none();
+    let resumed = (unfinished.is_some() && wanted == Wanted::Rotate).then(|| {
+        Remark::Task(tr!(
+            "This run has finished an earlier change. If the key of that change must be replaced too, rotate again."
+        ))
+    });
     let key = match unfinished {
         Some(key) => key,
         None if only_rewrites && !census.readable.contains_key("identity") => return Ok(None),
@@ -190,7 +195,7 @@ pub async fn plan(cx: &Ctx, wanted: Wanted) -> Result<Option<KeyChange>> {
         first: None,
         proofs: Vec::new(),
         stored: Stored::default(),
-        remarks: Vec::from_iter(installer.map(task_for)),
+        remarks: resumed.into_iter().chain(installer.map(task_for)).collect(),
     };
     let usual = if is_kubespray { cx.layout(cx.source()).kube.pki.join(KUBESPRAY.0) } else { FILE.into() };
     let rollout = Box::pin(change.plan_first_round(cx, &masters, &keyrings, &usual)).await?;

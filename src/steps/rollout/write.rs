@@ -5,13 +5,7 @@ use std::collections::BTreeSet;
 
 use futures::TryStreamExt as _;
 
-use super::{
-    HostRestarts, Progress,
-    progress::HostProgress,
-    readers::is_defined_by,
-    show::show,
-    undo::{undo_files, undo_restarts},
-};
+use super::{HostRestarts, Progress, progress::HostProgress, readers::is_defined_by, show::show, undo::undo};
 use crate::{
     actions::{
         conditions::{LeasesRenewed, NodesReady, SETTLES},
@@ -48,10 +42,7 @@ impl Progress {
             Order::HostByHost | Order::OnProbation => self.host_by_host(cx, hosts, batches, plan).await?,
         }
         show(cx, self.unwritten(), plan);
-        if undo_files(cx, step, self, plan) && self.rollout.order != Order::WriteAllThenRestart {
-            let restarts: Vec<_> = self.hosts.iter().rev().map(|host| host.restarts.clone()).collect();
-            undo_restarts(cx, &restarts, plan);
-        }
+        undo(cx, step, self, plan);
         Ok(())
     }
 

@@ -87,6 +87,8 @@ impl<'a> Draft<'a> {
         let mut change =
             FileChange { holds: Holds::Settings, ..FileChange::new(self.host(), old, SecretBytes::new(content)) };
         if change.old.file.kind == FileKind::Absent {
+            // Once its flag is gone, it does no harm. Deleting it could stop a component that has not restarted yet.
+            change.is_restorable = reader.is_none();
             let user = reader.and_then(|one| one.unit.as_ref()?.user.clone()).unwrap_or_else(|| "root".into());
             change.new.file =
                 FileState { kind: FileKind::File, mode: 0o600, user, group: "root".into(), ..change.new.file };

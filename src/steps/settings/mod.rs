@@ -4,8 +4,10 @@
 pub mod adopt;
 pub mod apply;
 mod draft;
+mod effects;
 mod fields;
 mod flags;
+mod nodes;
 mod paths;
 mod plan;
 mod proofs;

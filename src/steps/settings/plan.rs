@@ -1,28 +1,26 @@
 //! Turns a request into the files of each host, the proofs of their effect, and the edits of kubeadm's ConfigMaps.
 
-use futures::{StreamExt as _, TryStreamExt as _};
 use serde_json::Value;
 
 use super::{
     Draft, Flag, Prover,
-    fields::{Field, apply_all},
-    in_order, paths, proofs, proxy, refuse, room,
+    fields::Field,
+    in_order, paths, proofs, proxy, refuse,
     store::{Stored, StoredEdit},
-    trial::{Subject, test_flags},
+    trial::test_flags,
 };
 use crate::{
     change::{
-        ApiTest, Claim, Order, Proof, Rollout,
-        settings::{AUDIT_POLICY, Preset, Refusal, Request, Setting, Wish, installer_lines, refusal},
+        Claim, Order, Rollout,
+        settings::{Refusal, Request, Setting, Wish, installer_lines, refusal},
     },
     cluster::Role,
-    formats::{manifest_mount::Mount, yaml},
+    formats::manifest_mount::Mount,
     inspect::{
-        Component, SIDE_BY_SIDE,
-        database::quota_of,
+        Component,
         installer::Installer,
         kubeadm::Settings,
-        settings::{COMPONENTS, Key, kubelet_reports},
+        settings::{COMPONENTS, Key},
     },
     remote::{Program, SecretBytes, kube::KubeLook},
     steps::prelude::*,
@@ -41,19 +39,19 @@ pub struct Planned {
     pub has_changes: bool,
 }
 
-struct Planner<'a> {
-    cx: &'a Ctx,
-    request: &'a Request,
-    api: KubeLook,
-    kubeadm: Option<Settings>,
-    drafts: Vec<Draft<'a>>,
-    prover: Prover,
-    stored: Vec<StoredEdit>,
-    proxy: Vec<Field>,
-    warnings: Vec<String>,
+pub(super) struct Planner<'a> {
+    pub cx: &'a Ctx,
+    pub request: &'a Request,
+    pub api: KubeLook,
+    pub kubeadm: Option<Settings>,
+    pub drafts: Vec<Draft<'a>>,
+    pub prover: Prover,
+    pub stored: Vec<StoredEdit>,
+    pub proxy: Vec<Field>,
+    pub warnings: Vec<String>,
     /// What an installer has to know.
-    values: Vec<(Key, Option<Value>)>,
-    mounts: Vec<(Program, Mount)>,
+    pub values: Vec<(Key, Option<Value>)>,
+    pub mounts: Vec<(Program, Mount)>,
 }
 
 pub async fn plan(cx: &Ctx, request: &Request) -> Result<Planned> {
@@ -94,10 +92,6 @@ pub async fn plan(cx: &Ctx, request: &Request) -> Result<Planned> {
     })
 }
 
-fn value_of<'f>(flags: &'f [Flag], name: &str) -> Option<&'f str> {
-    flags.iter().find(|flag| flag.name == name)?.value.as_deref()
-}
-
 impl<'a> Planner<'a> {
     /// The places of the drafts whose hosts run a program, each with that component.
     fn running(&self, program: Program) -> Vec<(usize, &'a Component)> {
@@ -108,6 +102,12 @@ impl<'a> Planner<'a> {
         };
         let drafts = self.drafts.iter().enumerate().filter(|(_, draft)| is_its_place(draft));
         drafts.filter_map(|(at, draft)| Some((at, draft.component(program)?))).collect()
+    }
+
+    /// The value that kubeadm gives a flag which the operator has not set.
+    fn default_flag(&self, key: &Key) -> Option<String> {
+        let settings = self.kubeadm.as_ref().filter(|settings| settings.generates(key.program))?;
+        settings.default_flag(key.program, &key.name, self.cx.cluster.api_port(self.cx.source()))
     }
 
     async fn with_presets(&self) -> Result<Vec<Setting>> {
@@ -138,10 +138,13 @@ impl<'a> Planner<'a> {
             Some((at, first)) => (first.flags.clone(), !proofs::probes(&self.drafts[*at], first).await?.is_empty()),
             None => Default::default(),
         };
-        if let Some((setting, Refusal { why, fix })) =
-            settings.iter().find_map(|one| Some((one, refusal(one, &flags, has_probes)?)))
-        {
-            return refuse(None, tr!("{key} cannot be changed safely", key = setting.key), why, fix);
+        for setting in settings {
+            let default = self.default_flag(&setting.key).filter(|_| setting.wish == Wish::Unset);
+            let effective =
+                Setting { key: setting.key.clone(), wish: default.map_or(setting.wish.clone(), Wish::Value) };
+            if let Some(Refusal { why, fix }) = refusal(&effective, &flags, has_probes) {
+                return refuse(None, tr!("{key} cannot be changed safely", key = setting.key), why, fix);
+            }
         }
         if program == Program::Proxy && running.is_empty() {
             let (fields, remark) = Box::pin(proxy::plan(self.cx, &self.api, settings)).await?;
@@ -220,9 +223,7 @@ impl<'a> Planner<'a> {
                 }
                 Wish::Unset => None,
             };
-            let default =
-                || kubeadm?.default_flag(program, &key.name, self.cx.cluster.api_port(self.drafts[first].node));
-            flags.push(Flag { name: key.name.clone(), value: own.clone().or_else(default) });
+            flags.push(Flag { name: key.name.clone(), value: own.clone().or_else(|| self.default_flag(key)) });
             self.values.push((key.clone(), own.clone().map(Value::from)));
             self.stored.extend(kubeadm.map(|_| StoredEdit::Flag {
                 program,
@@ -253,142 +254,6 @@ impl<'a> Planner<'a> {
         if let Some((last, _)) = running.last().filter(|_| is_elected) {
             self.prover.demand(&self.drafts[*last], Claim::Leads(program));
         }
-        Ok(())
-    }
-
-    /// Adds the proofs for the flags whose effect banister can see.
-    async fn demand_effects(&mut self, at: usize, component: &Component, flags: &[Flag], is_first: bool) -> Result<()> {
-        let draft = &self.drafts[at];
-        let is_changed = |prefix: &str| flags.iter().any(|flag| flag.name.starts_with(prefix));
-        let value = |name: &str| {
-            if flags.iter().any(|flag| flag.name == name) { value_of(flags, name) } else { component.flag(name) }
-        };
-        let quota = flags.iter().find(|flag| flag.name == "quota-backend-bytes");
-        if let Some(quota) = quota
-            .and_then(|flag| quota_of(&flag.value.iter().map(|value| (flag.name.clone(), value.clone())).collect()))
-        {
-            self.warnings.extend(room::check_quota(draft, quota).await?);
-            self.prover.demand(draft, Claim::Quota(quota));
-        }
-        if component.program != Program::Apiserver {
-            return Ok(());
-        }
-        if is_changed("audit-")
-            && let Some(log) = value("audit-log-path")
-        {
-            let dir = paths::on_host(component, log)
-                .parent()
-                .map(Path::to_owned)
-                .filter(|_| log.starts_with('/') && !log.starts_with("/dev/"));
-            let is_ours = match value("audit-policy-file") {
-                Some(policy) => draft.read(&paths::on_host(component, policy)).await?.text() == AUDIT_POLICY.1,
-                None => false,
-            };
-            match dir.filter(|_| is_ours) {
-                Some(dir) => self.prover.demand(draft, Claim::Api(ApiTest::Audits(dir))),
-                None => self
-                    .prover
-                    .remark(Some(Remark::NotTested(tr!("whether the audit log records what your policy intends")))),
-            }
-        }
-        if is_changed("oidc-")
-            && let Some((issuer, client_id)) = value("oidc-issuer-url").zip(value("oidc-client-id"))
-        {
-            self.prover
-                .demand(draft, Claim::Api(ApiTest::KnowsIssuer { issuer: issuer.into(), client_id: client_id.into() }));
-            self.prover.remark(
-                self.request.token_file.is_none().then(|| {
-                    Remark::NotTested(tr!("a login with a real OIDC token; add --token-file FILE to test one"))
-                }),
-            );
-        }
-        if let Some(file) = &self.request.token_file {
-            self.prover.demand(draft, Claim::Api(ApiTest::Authenticates(paths::read_local(file).await?)));
-        }
-        if self.request.presets.contains(&Preset::GracefulShutdown) && is_first {
-            if self.cx.answering().count() == 1 {
-                self.prover.remark(Some(Remark::NotTested(tr!(
-                    "the shutdown itself, which would interrupt the only apiserver once more"
-                ))));
-            } else {
-                self.prover.demand(draft, Claim::ShutsDownGracefully);
-            }
-            self.prover.remark(Some(Remark::Task(tr!("Make sure that the load balancer checks /readyz, and removes a failing apiserver within the shutdown delay."))));
-        }
-        Ok(())
-    }
-
-    async fn add_fields(&mut self, running: &[(usize, &'a Component)], settings: &[&Setting]) -> Result<()> {
-        let (cx, api) = (self.cx, &self.api);
-        let (first, model) = running[0];
-        let program = model.program;
-        let config_of = |draft: &Draft<'_>, component: &Component| {
-            component.file("config").map_or_else(
-                || {
-                    fail(tr!(
-                        "{host}: {name} has no configuration file, unlike on other nodes",
-                        host = draft.host(),
-                        name = program.name()
-                    ))
-                },
-                Ok,
-            )
-        };
-        let node_of = |draft: &Draft<'_>| {
-            cx.node_of(draft.node).filter(|_| program == Program::Kubelet).map(|node| node.name.clone())
-        };
-        let report = |node: Option<String>| async move { kubelet_reports(api, &node?).await.ok() };
-
-        let draft = &self.drafts[first];
-        let path = config_of(draft, model)?;
-        let old = draft.read_text(&path).await?;
-        let file: Value = yaml::parse(old.text()).unwrap_or_default();
-        let known = report(node_of(draft)).await.unwrap_or_else(|| file.clone());
-        let mut fields = settings.iter().map(|setting| Field::of(setting, &known)).collect::<Result<Vec<_>>>()?;
-        fields.extend(Field::default_thresholds(&fields, &file, &known));
-        let new = apply_all(&fields, old.text()).map_err(crate::steps::context::cannot_edit(draft.host(), &path))?;
-        if let Some(process) = &model.process {
-            let subject = Subject { cx, node: draft.node, program, pid: process.pid };
-            self.prover.remark(Box::pin(subject.test_file([old.text(), &new], &fields, &known)).await?);
-        }
-
-        let components: std::collections::HashMap<_, _> = running.iter().copied().collect();
-        let fields = &fields;
-        let mut edits = Vec::new();
-        for (at, draft) in self.drafts.iter_mut().enumerate() {
-            let Some(component) = components.get(&at).copied() else { continue };
-            edits.push(Box::pin(async move {
-                let node = node_of(draft);
-                let reported = report(node.clone()).await;
-                if let Some((node, reported)) = node.as_ref().zip(reported.as_ref()) {
-                    room::check_pods(api, draft.host(), node, fields, reported).await?;
-                }
-                draft.set_fields(component, &config_of(draft, component)?, fields, reported.as_ref()).await?;
-                let mut prover = Prover::default();
-                prover.demand_running(draft, component, &[]).await?;
-                let visible = fields
-                    .iter()
-                    .filter(|_| reported.is_some())
-                    .filter_map(|one| Some((one.key.path(), one.value.clone()?)));
-                if let Some(node) = node {
-                    prover.demand(draft, Claim::KubeletReports { node, fields: visible.collect() });
-                }
-                Result::<(Vec<Proof>, bool)>::Ok((prover.proofs, reported.is_some()))
-            }));
-        }
-        let results: Vec<_> = futures::stream::iter(edits).buffered(SIDE_BY_SIDE).try_collect().await?;
-        for (proofs, is_reported) in results {
-            self.prover.proofs.extend(proofs);
-            self.prover.remark((!is_reported).then(|| {
-                Remark::NotTested(tr!(
-                    "whether each {name} uses the values in its file, because not all of them report their settings",
-                    name = program.name()
-                ))
-            }));
-        }
-        self.values.extend(fields.iter().map(|one| (one.key.clone(), one.value.clone())));
-        let is_stored = self.kubeadm.is_some() && program == Program::Kubelet;
-        self.stored.extend(fields.iter().filter(|_| is_stored).cloned().map(StoredEdit::Kubelet));
         Ok(())
     }
 }

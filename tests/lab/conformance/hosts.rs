@@ -3,8 +3,8 @@
 use banister::{
     cluster::HostName,
     remote::{
-        Do, Look, Op,
-        op::Sysctl,
+        Content, Do, Look, Op, Program, Put,
+        op::{Owner, RollbackTimer, Sysctl, TestStart, TimerVerb},
         script::{
             firewall::{Protections, Rule},
             lock::{Holder, Over, PATH},
@@ -26,6 +26,7 @@ pub async fn all(twin: &mut Twin) {
     walls(twin).await;
     redirects(twin).await;
     resources(twin).await;
+    rollback_timer(twin).await;
     lock(twin).await;
 }
 
@@ -44,6 +45,38 @@ async fn resources(twin: &mut Twin) {
     twin.op("no such directory", "master01", Look::DiskUsage { dirs: vec!["/no/such".into()] }).await;
     twin.tried(Look::Resources { pids: vec![1] });
     twin.both("master01: the threads of systemd", measured).await;
+}
+
+/// A change that is confirmed stays, and one that is not is rolled back.
+async fn rollback_timer(twin: &mut Twin) {
+    let path = std::path::PathBuf::from("/etc/on-probation.conf");
+    let timer =
+        Box::new(RollbackTimer { seconds: 180, files: vec![path.clone()], units: Vec::new(), pods: Vec::new() });
+    let timer = |verb| Do::Timer { verb, timer: timer.clone() };
+    for (text, end) in
+        [("rolled back", TimerVerb::Fire), ("kept", TimerVerb::Confirm), ("rolled back", TimerVerb::Fire)]
+    {
+        let content = Content::Text(text.into());
+        twin.op("a timer starts", "master01", timer(TimerVerb::Start)).await;
+        twin.op("its files", "master01", Look::ReadFile { path: RollbackTimer::PENDING.into() }).await;
+        let write = Put::WriteFile { path: path.clone(), content, mode: 0o644, owner: Owner::root(), backup: None };
+        twin.op("the change", "master01", write).await;
+        twin.op("the timer ends", "master01", timer(end)).await;
+        twin.op(text, "master01", Look::ReadFile { path: path.clone() }).await;
+    }
+    twin.op("no timer to confirm", "master01", timer(TimerVerb::Confirm)).await;
+    twin.op("the file is removed", "master01", Do::RemoveFiles { paths: vec![path] }).await;
+    let test = TestStart {
+        program: Program::Etcd,
+        pid: 4_000_000,
+        etcd_pid: None,
+        address: [127, 0, 0, 2].into(),
+        without: Vec::new(),
+        arguments: Vec::new(),
+        files: Vec::new(),
+        until: "",
+    };
+    twin.op("a test start without its process", "master01", Look::TestStart(Box::new(test))).await;
 }
 
 async fn redirects(twin: &mut Twin) {

@@ -70,10 +70,7 @@ impl Story {
 
     /// The same, but kills banister at a line of its output.
     pub fn until(&self, command: &[&str], settings: &[&str], kill: impl FnMut(&str) -> bool) -> Ran {
-        let file = self.file();
-        let words = [command, &[file.to_str().expect("UTF-8")], &APPROVED, settings].concat();
-        let (last, words) = words.split_last().expect("a word");
-        self.operator.desk.until(words, last.as_ref(), kill)
+        self.operator.desk.until(&[command, &APPROVED, settings].concat(), &self.file(), kill)
     }
 
     /// Starts such a command, and kills it at the first action of a step.

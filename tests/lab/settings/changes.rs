@@ -94,7 +94,7 @@ pub fn assert_set_on(story: &Story, masters: usize) {
 pub fn a_change_is_undone(story: &Story) {
     let files = || story.on_masters(STATE.split_once('\n').expect("two lines").1);
     let before = files();
-    story.run_with(&SET, &["apiserver.max-requests-inflight=500"]).with_code(0);
+    story.run_with(&SET, &["apiserver.max-requests-inflight=500", "etcd.snapshot-count=20000"]).with_code(0);
     story.on_masters(&has_flag("kube-apiserver", "--max-requests-inflight=500"));
     story.run(&["undo"]).with_code(0);
     story.on_masters(&format!("! {}", has_flag("kube-apiserver", "--max-requests-inflight=500")));

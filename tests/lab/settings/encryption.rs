@@ -94,7 +94,7 @@ pub fn is_rotated_despite_a_crash_in_every_round(story: &Story) {
     ];
     for (step, words, count) in moments {
         let mut seen = 0;
-        let ran = story.until(&ROTATE, &["--verbose"], |line| {
+        let ran = story.until(&ROTATE, &[], |line| {
             seen += usize::from(line.contains(&format!("encryption.{step}: action")) && line.contains(words));
             seen == count
         });
@@ -102,6 +102,7 @@ pub fn is_rotated_despite_a_crash_in_every_round(story: &Story) {
         assert_readable(story, masters);
     }
     story.operator.desk.run(&["encryption", "status"], &story.file()).saying("unfinished");
+    assert!(!story.finding("encryption.unfinished", &story.file()).is_null());
     say(story.run(&ROTATE).with_code(0).last());
     assert!(!before.contains(&assert_one_key(story)));
     story.assert_healthy();

@@ -4,6 +4,9 @@ use super::changes::{SET, has_flag};
 use crate::{hosts::say, identity::story::Story};
 
 pub fn requests_are_audited(story: &Story) {
+    story.run_with(&SET, &["--preset=audit"]).with_code(0);
+    story.run(&["undo"]).with_code(0);
+    story.on_masters("! grep -r audit /etc/kubernetes/manifests");
     story.run_with(&SET, &["--preset=audit"]).with_code(0).saying("a test request appears in the audit log");
     for master in &story.lab.masters {
         let server = format!("--server https://{}:6443", master.address);
