@@ -84,7 +84,9 @@ fn check_edits(view: &View<'_>, parity: &Parity) {
             .collect::<Vec<_>>()
             .join(", ")
     };
-    if !parity.by_hand.is_empty() {
+    // An edit may be why a component fails, and must not become permanent then.
+    let has_outage = view.of(Role::Existing).any(|(_, seen)| !seen.outages.is_empty());
+    if !parity.by_hand.is_empty() && !has_outage {
         let finding = Finding::block(
             None,
             tr!("`kubeadm upgrade` would revert these settings: {settings}", settings = words(&parity.by_hand)),
