@@ -254,7 +254,7 @@ fn what_cannot_be_copied_blocks_until_the_new_master_has_it() {
 fn the_check_names_the_master_that_differs_and_other_encryption_blocks_only_an_add() {
     in_still_time(async {
         let mut desk = production();
-        edit(&desk, &["master01"], APISERVER, "    - kube-apiserver\n", "    - kube-apiserver\n    - --v=secret\n");
+        edit(&desk, &["master01"], APISERVER, "    - kube-apiserver\n", "    - kube-apiserver\n    - --v=7\n");
         edit(&desk, &["master01"], KUBELET, "kind:", "maxPods: 50\nkind:");
         desk.practice.remove_file("master01:/etc/kubernetes/manifests/cluster-agent.yaml").unwrap();
         edit(&desk, &["master03"], ENCRYPTION, KEY, "another");

@@ -39,7 +39,9 @@ async fn json_calls_add_possible_if_apply_would_run() {
         [
             json!({ "id": "add", "possible": true, "why": null }),
             json!({ "id": "backup", "possible": true, "why": null }),
+            json!({ "id": "config", "possible": true, "why": null }),
             json!({ "id": "defrag", "possible": false, "why": "not needed: etcd has enough space" }),
+            json!({ "id": "encryption", "possible": true, "why": null }),
             json!({ "id": "extend", "possible": true, "why": null }),
             json!({ "id": "renew", "possible": true, "why": null }),
             json!({ "id": "repair", "possible": false, "why": "blocked: fix the first finding above" }),
