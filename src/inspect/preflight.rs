@@ -4,7 +4,7 @@ use std::{collections::HashSet, future::pending, time::Duration};
 
 use futures::{
     FutureExt as _, StreamExt as _,
-    future::{OptionFuture, join3},
+    future::{OptionFuture, join4},
 };
 
 use super::{
@@ -70,12 +70,14 @@ pub async fn preflight(
             nodes = read_nodes(remote, &apiservers, &mut last) => nodes,
             () = give_up.clone() => Err(apiservers.iter().map(silent).collect()),
         };
-        let further =
-            last.as_ref().map(|api| join3(Leaders::read(api), Endpoints::in_api(cluster, api), pending_requests(api)));
+        let further = last.as_ref().map(|api| {
+            let stored = parity::read_stored(cluster, api);
+            join4(Leaders::read(api), Endpoints::in_api(cluster, api), pending_requests(api), stored)
+        });
         (nodes, Box::pin(OptionFuture::from(further)).await.unwrap_or_default())
     };
     let unready = Box::pin(ApiState::read_unready(remote, &apiservers, give_up.clone()));
-    let (hosts, etcd, (nodes, (leaders, endpoints, pending)), unready) =
+    let (hosts, etcd, (nodes, (leaders, endpoints, pending, stored)), unready) =
         tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
     let mut observed = Observed {
         backup: None,
@@ -97,7 +99,7 @@ pub async fn preflight(
     Box::pin(balancers::add_to(&mut observed, cluster, remote)).await;
     observed.endpoints = Box::pin(endpoints.tested(cluster, remote, &observed, last.as_ref())).await;
     observed.joining = Box::pin(joining::read(cluster, remote, &observed, last.as_ref())).await;
-    observed.parity = Box::pin(parity::read(cluster, remote, &observed, last.as_ref())).await;
+    observed.parity = Box::pin(parity::read(cluster, remote, &observed, stored)).await;
     observed.joining.prerequisites = Box::pin(prerequisites::read(cluster, remote, &observed, last.as_ref())).await;
     read_proxies(cluster, remote, &mut observed).await;
     Box::pin(read_admin_confs(cluster, remote, &mut observed)).await;

@@ -22,7 +22,7 @@ pub use compare::{Difference, differences};
 pub use kubelet::changed_settings;
 pub use needs::{Need, Why};
 pub use pod::{PodFile, read_pods};
-pub use read::{Outlook, Parity, read};
+pub use read::{Outlook, Parity, Stored, read, read_stored};
 pub use required::{MissingInput, missing_inputs};
 pub use saved::Saved;
 pub(super) use saved::{named_by_components, of_other_units};

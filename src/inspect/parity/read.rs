@@ -12,6 +12,7 @@ use crate::{
     inspect::{
         Observed, POD_PROGRAMS,
         encryption::Keyring,
+        endpoint::ApiMap,
         kubeadm::{ManualEdit, Settings, kubelet_config},
     },
     pki::San,
@@ -49,8 +50,27 @@ pub struct Outlook {
     pub sans: Option<Vec<San>>,
 }
 
-/// Does not read anything again that `remote` has cached. `api` is the apiserver that has listed the nodes.
-pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: Option<&KubeLook>) -> Parity {
+/// The text of kubelet's configuration as kubeadm writes it, and kubeadm's other settings.
+pub type Stored = (Option<String>, Settings);
+
+/// `None` without kubeadm. It needs only the API, so it can run while the hosts are read.
+pub async fn read_stored(cluster: &Cluster, api: &KubeLook) -> Option<Stored> {
+    if cluster.installed() != Installed::Kubeadm {
+        return None;
+    }
+    let usual = ApiMap { name: "kubelet-config", entry: "kubelet", key: "", ..ApiMap::SETTINGS };
+    let (settings, usual) = tokio::join!(Settings::read(api), usual.read(api));
+    let settings = settings.ok()??;
+    let kubelet = match usual {
+        Ok(Some(seen)) => Some(seen.text),
+        // Without it, the step compares the file that kubeadm has written.
+        _ => kubelet_config(api, &settings).await.ok().flatten(),
+    };
+    Some((kubelet, settings))
+}
+
+/// Does not read anything again that `remote` has cached.
+pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, stored: Option<Stored>) -> Parity {
     let can_join = cluster.installed() == Installed::Kubeadm;
     let is_new = |node: &&Node| node.role == Role::New || cluster.unfinished.contains(&node.name);
     let new = cluster.masters.target().filter(is_new);
@@ -61,13 +81,7 @@ pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: 
     if !can_join && staying(cluster, observed).len() < 2 {
         return parity;
     }
-    let stored = async {
-        let api = api.filter(|_| can_join)?;
-        let settings = Settings::read(api).await.ok()??;
-        // Without it, the step compares the file that kubeadm has written.
-        Some((kubelet_config(api, &settings).await.ok().flatten(), settings))
-    };
-    let (all, stored) = tokio::join!(Setup::read_all(cluster, remote, observed, new.is_empty()), stored);
+    let all = Setup::read_all(cluster, remote, observed, new.is_empty()).await;
     let mut setups = Vec::new();
     for (host, setup) in all {
         match setup {
