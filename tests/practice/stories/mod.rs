@@ -412,6 +412,12 @@ fn an_expired_leftover_of_a_join_does_not_block_the_cluster_file() {
 }
 
 #[test]
+#[ignore = "gate"]
+fn interrupted_changes_of_settings_and_keys_harm_nothing() {
+    assert_harmless(&[10, 42, 74, 106]);
+}
+
+#[test]
 #[ignore = "on request: 5,000 stories"]
 fn many_stories() {
     play_seeds(MANY);
