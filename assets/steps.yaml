@@ -6946,7 +6946,7 @@ config.apply:
     runbook: >-
       The runbook does not cover this.
     verify: Each component runs with the new settings, and does its job.
-    interrupts: one host's components at a time, for about 30 s
+    interrupts: one host's components at a time
     undo:
       short: restores the files, and restarts
       until: someone edits these files again
@@ -6960,7 +6960,7 @@ config.apply:
     runbook: >-
       手册不涉及此操作。
     verify: 每个组件都以新配置运行且工作正常。
-    interrupts: 每次一台主机的组件，约 30 秒
+    interrupts: 每次一台主机的组件
     undo:
       short: 恢复文件并重启
       until: 这些文件再次被修改之前
@@ -7100,7 +7100,7 @@ encryption.add-key:
     runbook: >-
       The runbook does not cover this.
     verify: Every apiserver has restarted with the new key.
-    interrupts: one apiserver at a time, for about 30 s
+    interrupts: one apiserver at a time
     undo:
       short: "none: run again to continue"
       until: never; a failed master is rolled back by its timer
@@ -7114,7 +7114,7 @@ encryption.add-key:
     runbook: >-
       手册不涉及此操作。
     verify: 每个 apiserver 都已带着新密钥重启。
-    interrupts: 每次一个 apiserver，约 30 秒
+    interrupts: 每次一个 apiserver
     undo:
       short: 无：重新运行即可继续
       until: 不可回滚；失败的 master 由其定时器回滚
@@ -7133,7 +7133,7 @@ encryption.drop-keys:
     runbook: >-
       The runbook does not cover this.
     verify: The new key is the only provider of every apiserver.
-    interrupts: one apiserver at a time, for about 30 s
+    interrupts: one apiserver at a time
     undo:
       short: "none: run again to continue"
       until: never; a failed master is rolled back by its timer
@@ -7147,7 +7147,7 @@ encryption.drop-keys:
     runbook: >-
       手册不涉及此操作。
     verify: 新密钥是每个 apiserver 唯一的 provider。
-    interrupts: 每次一个 apiserver，约 30 秒
+    interrupts: 每次一个 apiserver
     undo:
       short: 无：重新运行即可继续
       until: 不可回滚；失败的 master 由其定时器回滚
@@ -7228,7 +7228,7 @@ encryption.use-key:
     runbook: >-
       The runbook does not cover this.
     verify: Every apiserver has restarted with the new key first.
-    interrupts: one apiserver at a time, for about 30 s
+    interrupts: one apiserver at a time
     undo:
       short: "none: run again to continue"
       until: never; a failed master is rolled back by its timer
@@ -7242,7 +7242,7 @@ encryption.use-key:
     runbook: >-
       手册不涉及此操作。
     verify: 每个 apiserver 都已重启，且新密钥排在首位。
-    interrupts: 每次一个 apiserver，约 30 秒
+    interrupts: 每次一个 apiserver
     undo:
       short: 无：重新运行即可继续
       until: 不可回滚；失败的 master 由其定时器回滚

@@ -9,9 +9,11 @@
 #
 # Prints "exit CODE", or "started" once the log matches $until, or "running" after $seconds seconds. The log follows.
 umask 077
+# If memory runs short, the kernel ends this test and not a running component.
+echo 1000 >/proc/self/oom_score_adj
 [ -e "/proc/$pid/exe" ] || exit 44
 exec 3<"/proc/$pid/exe"
-work=$(mktemp -d /dev/shm/banister-test.XXXXXX) || exit
+work=$(mktemp -d /tmp/banister-test.XXXXXX) || exit
 child=
 trap 'kill -KILL $child $(cat "$work/etcd.pid" 2>/dev/null) 2>/dev/null; rm -rf -- "$work"' EXIT
 mkdir "$work/files" && chmod 711 "$work" && cd "$work/files" || exit

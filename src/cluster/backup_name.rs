@@ -24,7 +24,7 @@ pub struct BackupName {
     pub at: jiff::Timestamp,
     /// Its id, such as [`ADD`].
     pub procedure: String,
-    /// The masters that it adds or removes, if any.
+    /// The masters that it adds or removes, if any. A change of settings has their digest here.
     pub hosts: Vec<HostName>,
 }
 

@@ -16,6 +16,9 @@ use crate::{
     },
 };
 
+/// The name of kubespray's encryption config, and that of its key. kubespray keeps only the first key, and gives it this name.
+pub const KUBESPRAY: (&str, &str) = ("secrets_encryption.yaml", "key");
+
 /// The encryption config of one master.
 pub struct Keyring {
     pub host: HostName,
@@ -45,6 +48,19 @@ impl Keyring {
         })?;
         let unfinished = EncryptionConfig::unfinished_key(&String::from_utf8_lossy(content)).map(str::to_owned);
         Ok(Self { host: host.clone(), path: Some(path), config, unfinished })
+    }
+
+    /// Whether kubespray would rename its key, after which nothing could read the Secrets.
+    pub fn is_misnamed(&self) -> bool {
+        let first = &self.config.keys_of_secrets()[0];
+        self.path.as_ref().is_some_and(|path| path.ends_with(KUBESPRAY.0))
+            && !first.is_identity()
+            && first.name() != KUBESPRAY.1
+    }
+
+    /// Whether another rotation has to run.
+    pub fn is_unfinished(&self) -> bool {
+        self.unfinished.is_some() || self.is_misnamed()
     }
 
     fn none(host: &HostName) -> Self {
@@ -206,7 +222,7 @@ impl Status {
         let writes_plain = |one: &Keyring| one.config.keys_of_secrets()[0].is_identity();
         if !self.census.others.is_empty() {
             "unreadable"
-        } else if self.keyrings.iter().any(|one| one.unfinished.is_some()) {
+        } else if self.keyrings.iter().any(Keyring::is_unfinished) {
             "unfinished"
         } else if self.keyrings.iter().all(writes_plain) {
             "off"

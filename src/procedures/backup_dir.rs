@@ -10,7 +10,9 @@ pub(super) async fn choose(new: BackupName, cluster: &Cluster, remote: &Reader) 
     for master in &cluster.masters.keep {
         let Ok(names) = remote.on(&master.name).names(&cluster.backup_dir).await else { continue };
         let names = names.into_iter().collect();
-        return match new.hosts.first().and_then(|host| backup_name::latest(&names, host)) {
+        // Only a change of masters marks its directory as complete.
+        let host = new.hosts.first().filter(|host| cluster.node(host).is_some());
+        return match host.and_then(|host| backup_name::latest(&names, host)) {
             Some((begun, false)) if begun.has_same_work(&new) && begun.is_recent(new.at) => begun,
             _ => new,
         };

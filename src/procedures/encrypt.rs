@@ -59,12 +59,13 @@ impl Decision for Planned {
         if has_rounds {
             steps.on_cluster(Apply(UseKey(change.clone())));
         }
-        steps.on_cluster(RewriteAll(change.clone())).phase(DROP);
-        if has_rounds {
-            steps.on_cluster(Apply(DropKeys(change.clone())));
-        }
+        steps.on_cluster(RewriteAll(change.clone()));
         if let Some(work) = self.defrag.clone() {
             steps.on_cluster(Defragment { work, accepts_risk: false });
+        }
+        steps.phase(DROP);
+        if has_rounds {
+            steps.on_cluster(Apply(DropKeys(change.clone())));
         }
         steps.phase(transition::VERIFY).on_cluster(rewrite::Verify(change.clone()));
     }

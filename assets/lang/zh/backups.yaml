@@ -51,7 +51,7 @@
 "{host} is unreachable, so its files are not in the backup": "{host} 无法连接，因此备份中没有它的文件"
 "{host}: too large for the backup: {paths}": "{host}：过大，未纳入备份：{paths}"
 "{path} is not written yet": "{path} 尚未写入"
-"the backup contains all Secrets and keys, and is not encrypted: see --encrypt-to": "备份包含所有 Secret 和密钥，且未加密：参见 --encrypt-to"
+"the backup contains all Secrets and keys, and is not encrypted: see `encrypt_to` in the cluster file": "备份包含所有 Secret 和密钥，且未加密：参见集群文件中的 `encrypt_to`"
 "encrypted to {keys}": "加密所用的公钥：{keys}"
 "{minutes} min old": "{minutes} 分钟前"
 "{hours} h old": "{hours} 小时前"

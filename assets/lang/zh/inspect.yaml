@@ -1496,7 +1496,6 @@
 "a change of the key that encrypts Secrets is unfinished": "Secret 加密密钥的变更尚未完成"
 "All Secrets are readable, but some may still have the old key or none.": "所有 Secret 都可以读取，但部分可能仍使用旧密钥或尚未加密。"
 "Run `banister encryption rotate {cluster}` to finish it.": "执行 `banister encryption rotate {cluster}` 以完成变更。"
-"Run `banister config adopt {cluster}` to keep them. It restarts nothing.": "执行 `banister config adopt {cluster}` 以保留这些配置。该命令不会重启任何组件。"
 "only patches keep these settings: {settings}": "以下配置仅靠补丁保留：{settings}"
 "kubeadm does not remember the directory of its patches.": "kubeadm 不会记住补丁所在的目录。"
 "Move the applications to a new cluster that has this setting from the start.": "将应用迁移到从一开始就使用该配置的新集群。"
@@ -1538,3 +1537,4 @@
 "this preset also needs {key}=VALUE": "此预设还需要 {key}=VALUE"
 "A quote is not closed.": "引号没有闭合。"
 "Enter a setting, such as: {example}": "输入配置项，例如：{example}"
+"To keep them, run `banister config adopt {cluster}` if all hosts have the same edits, and otherwise add --from HOST or --per-host. It restarts nothing.": "如果所有主机的修改相同，运行 `banister config adopt {cluster}` 即可保留；否则加上 --from HOST 或 --per-host。该命令不会重启任何组件。"

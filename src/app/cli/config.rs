@@ -36,7 +36,7 @@ pub enum ConfigCommand {
         #[arg(long, value_name = "NAME", value_delimiter = ',')]
         preset: Vec<Preset>,
         /// Verify that each apiserver accepts the OIDC token in this file
-        #[arg(long, value_name = "FILE", value_parser = LocalPath)]
+        #[arg(long, value_name = "FILE", value_parser = LocalPath, requires = "preset")]
         token_file: Option<PathBuf>,
     },
     /// Remove settings from all hosts, so that their defaults apply
@@ -63,8 +63,10 @@ pub enum ConfigCommand {
 #[derive(Debug, Subcommand)]
 pub enum EncryptionCommand {
     /// Encrypt all Secrets in etcd
+    #[command(mut_arg("max_unavailable", |arg| arg.hide(true)))]
     Enable(TargetArgs),
     /// Encrypt all Secrets with a new key, and remove the old one
+    #[command(mut_arg("max_unavailable", |arg| arg.hide(true)))]
     Rotate(TargetArgs),
     /// Show the keys of each master, and the keys under which etcd stores the Secrets
     Status(ReadArgs),

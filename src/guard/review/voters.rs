@@ -49,12 +49,6 @@ fn is_further_pod(kube: &KubeLayout, path: &Path) -> bool {
         && POD_PROGRAMS.into_iter().all(|program| manifest(kube, program) != path)
 }
 
-/// Whether a rollback copy is from a step of `banister config`. The name of its directory is the kind of that step.
-fn is_of_settings(backup: &Path) -> bool {
-    let step = backup.iter().skip_while(|part| *part != "replaced").nth(1);
-    step.is_some_and(|step| step == "config.apply" || step == "config.patches")
-}
-
 pub(super) fn overlap(one: &Path, other: &Path) -> bool {
     one.starts_with(other) || other.starts_with(one)
 }
@@ -263,10 +257,6 @@ impl Review<'_> {
         // The undo of a restore has its own rule, which refuses it if the apiserver is ready.
         let undoes_restore = |impact: &Impact| matches!(impact, Impact::ReplacesEtcd(crate::guard::Replacement::Undo { host: first, .. }) if first == host);
         if matches!(effect, Effect::Moves(_)) && self.terms.impacts.iter().any(undoes_restore) {
-            return Ok(());
-        }
-        // Only the settings that this undo takes back have used such a file.
-        if matches!(effect, Effect::Restores { backup, .. } if is_of_settings(backup)) {
             return Ok(());
         }
         let is_of_balancer = |path: &Path| {

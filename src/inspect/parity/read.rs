@@ -57,7 +57,7 @@ pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, api: 
     let new: Vec<_> = new.filter(|node| can_join && observed.host(&node.name).is_some()).collect();
     let mut parity = Parity::default();
     let keyrings = Keyring::of_masters(cluster, observed, remote).await.unwrap_or_default();
-    parity.has_unfinished_key = keyrings.iter().any(|keyring| keyring.unfinished.is_some());
+    parity.has_unfinished_key = keyrings.iter().any(Keyring::is_unfinished);
     if !can_join && staying(cluster, observed).len() < 2 {
         return parity;
     }

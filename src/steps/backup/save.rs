@@ -209,7 +209,9 @@ impl StepOn<Cluster> for Save {
         plan.run(host, Do::RemoveTree { path: dir.clone() });
         plan.undo_run(host, Do::RemoveTree { path: dir });
         if self.encrypt_to.is_empty() {
-            plan.warn(trs!("the backup contains all Secrets and keys, and is not encrypted: see --encrypt-to"));
+            plan.warn(trs!(
+                "the backup contains all Secrets and keys, and is not encrypted: see `encrypt_to` in the cluster file"
+            ));
         } else {
             plan.note(tr!("encrypted to {keys}", keys = join(&self.encrypt_to)));
         }

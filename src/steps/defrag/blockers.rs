@@ -143,8 +143,9 @@ pub(super) async fn too_full(cx: &Ctx, work: &Work, seen: &Membership, what: Str
         what,
         trs!("a defragmentation frees up only old revisions and free pages, so etcd would soon be full again"),
         tr!(
-            "delete objects with `{command}`, or raise --quota-backend-bytes on one member at a time; then run again. The largest resources: {largest}",
+            "delete objects with `{command}`, or raise the quota with `banister config set {cluster} --preset etcd-quota`; then run again. The largest resources: {largest}",
             command,
+            cluster = cx.cluster.argument(),
             largest
         ),
     )

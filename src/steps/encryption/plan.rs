@@ -7,7 +7,7 @@ use crate::{
     cluster::Role,
     formats::encryption::{EncryptionKey, KeyRound},
     inspect::{
-        encryption::{Census, Keyring, Scope, encryption_flag},
+        encryption::{Census, KUBESPRAY, Keyring, Scope, encryption_flag},
         installer::Installer,
         kubeadm::Settings,
     },
@@ -24,8 +24,6 @@ use crate::{
 
 const FLAG: &str = "encryption-provider-config";
 const FILE: &str = "/etc/kubernetes/encryption/config.yaml";
-/// kubespray keeps only the first key of the file with this name, and calls it `key`.
-const KUBESPRAY: (&str, &str) = ("secrets_encryption.yaml", "key");
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Wanted {
@@ -165,8 +163,9 @@ pub async fn plan(cx: &Ctx, wanted: Wanted) -> Result<Option<KeyChange>> {
     let census = check(cx, &keyrings, &scope).await?;
     let masters: Vec<_> = in_order(cx).into_iter().filter(|node| node.role == Role::Existing).collect();
     let installer = Installer::recognize(&cx.remote, &masters.iter().map(|node| &node.name).collect::<Vec<_>>()).await;
-    let is_kubespray = installer == Some(Installer::Kubespray);
-    let only_rewrites = wanted == Wanted::Enable && is_on && unfinished.is_none();
+    let is_misnamed = keyrings.iter().any(Keyring::is_misnamed);
+    let is_kubespray = installer == Some(Installer::Kubespray) || is_misnamed;
+    let only_rewrites = wanted == Wanted::Enable && is_on && unfinished.is_none() && !is_misnamed;
     let resumed = (unfinished.is_some() && wanted == Wanted::Rotate).then(|| {
         Remark::Task(tr!(
             "This run has finished an earlier change. If the key of that change must be replaced too, rotate again."

@@ -17,6 +17,13 @@ pub const VERIFY: About = About::new("encryption.verify", Risk::ReadOnly, EtcdNe
 pub struct RewriteAll(pub Arc<KeyChange>);
 pub struct Verify(pub Arc<KeyChange>);
 
+pub struct Rewritten {
+    census: Census,
+    /// Whether every apiserver writes with the new key.
+    is_due: bool,
+    is_compacted: bool,
+}
+
 impl KeyChange {
     async fn census(&self, cx: &Ctx) -> Result<Census> {
         Ok(self.scope.count(&cx.etcd, std::slice::from_ref(&self.key)).await?)
@@ -42,19 +49,27 @@ impl KeyChange {
 
 impl StepOn<Cluster> for RewriteAll {
     const ABOUT: &'static About = &ABOUT;
-    /// With the blocker, if an apiserver does not write with the new key yet.
-    type State = (Census, Option<Finding>);
+    type State = Rewritten;
 
-    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Self::State> {
-        tokio::try_join!(self.0.census(cx), self.0.behind(cx, KeyRound::Promote))
+    async fn read(&self, cx: &Ctx, _: &Cluster) -> Result<Rewritten> {
+        // An interrupted run can have stored all objects, but left their old values in the history.
+        let members = cx.observed.etcd.iter().flat_map(|seen| &seen.members);
+        let revision = members.flat_map(|member| &member.status).map(|status| status.revision).min().unwrap_or(1);
+        let is_compacted = async { Ok(cx.etcd.is_compacted_to(&cx.membership().await?, revision).await?) };
+        let (census, behind, is_compacted) =
+            tokio::try_join!(self.0.census(cx), self.0.behind(cx, KeyRound::Promote), Box::pin(is_compacted))?;
+        Ok(Rewritten { census, is_due: behind.is_none(), is_compacted })
     }
 
-    fn follows(&self, _: &Ctx, (_, behind): &Self::State) -> bool {
-        behind.is_some()
+    fn follows(&self, _: &Ctx, state: &Rewritten) -> bool {
+        !state.is_due
     }
 
-    fn probe(&self, _: &Ctx, _: &Cluster, (census, _): &Self::State) -> Probe {
-        self.0.probe(census)
+    fn probe(&self, _: &Ctx, _: &Cluster, state: &Rewritten) -> Probe {
+        match self.0.probe(&state.census) {
+            Probe::Done(_) if !state.is_compacted => Probe::Todo(tr!("etcd's history still has the old values")),
+            other => other,
+        }
     }
 
     async fn safety_check(&self, cx: &Ctx, _: &Cluster) -> Result<Vec<Finding>> {

@@ -40,17 +40,18 @@ impl Progress {
         })
     }
 
-    /// Whether the timer of a host would restart its etcd. After an interruption, the change itself may no longer do so.
-    pub(super) fn may_roll_back_etcd(&self, progress: &HostProgress) -> bool {
+    /// Whether etcd restarts on a host, or may do so when its timer fires.
+    pub(super) fn restarts_etcd(&self, progress: &HostProgress) -> bool {
         let mut proofs = self.proofs_of.get(&progress.restarts.node.name).into_iter().flatten();
-        proofs.any(|proof| proof.claim.program() == Some(Program::Etcd))
+        !progress.restarts.of(&[Program::Etcd]).is_empty()
+            || (!progress.unconfirmed.is_empty() && proofs.any(|proof| proof.claim.program() == Some(Program::Etcd)))
     }
 
     pub(super) fn plan_probation(&self, cx: &Ctx, progress: &HostProgress, writes: &HostWrites, plan: &mut Plan) {
         let restarts = &progress.restarts;
         let host = &restarts.node.name;
         let proofs = || self.proofs_of.get(host).into_iter().flatten();
-        let timer = timer(cx, progress, proofs().filter_map(|proof| proof.claim.program()));
+        let timer = self.timer(cx, progress);
         let is_server = timer
             .pods
             .iter()
@@ -85,25 +86,30 @@ fn restart_again(cx: &Ctx, node: &Node, delay: &str) -> Option<crate::actions::r
     HostRestarts::with(node, [&apiserver]).recycle(cx, &[Program::Apiserver], Outdated::AllBut(Vec::new()))
 }
 
-/// `tested` are the programs with proofs. After an interruption, they can have restarted already.
-fn timer(cx: &Ctx, progress: &HostProgress, tested: impl Iterator<Item = Program>) -> RollbackTimer {
-    let restarts = &progress.restarts;
-    let host = &restarts.node.name;
-    let mut files = progress.unconfirmed.clone();
-    let written = progress.files.iter().map(|(change, _)| change.path().to_owned());
-    files.extend(written.filter(|path| !progress.unconfirmed.contains(path)));
-    let mut programs: Vec<_> = tested.chain(restarts.components.iter().map(|one| one.program)).collect();
-    let has_manifest = files.iter().any(|path| path.starts_with(&cx.layout(host).kube.manifests));
-    programs.extend((has_manifest || restarts.kubelet != Kubelet::Stays).then_some(Program::Kubelet));
-    programs.sort();
-    programs.dedup();
-    let components: Vec<&Component> =
-        programs.into_iter().filter_map(|program| cx.observed.host(host)?.components.get(program)).collect();
-    let unit = |one: &&Component| if let Runs::Unit(unit) = &one.runs { Some(unit.clone()) } else { None };
-    RollbackTimer {
-        seconds: SECONDS,
-        files,
-        units: components.iter().filter_map(unit).collect(),
-        pods: components.iter().filter(|one| unit(one).is_none()).map(|one| one.program).collect(),
+impl Progress {
+    /// The timer of a host. It restarts whatever has read the files.
+    fn timer(&self, cx: &Ctx, progress: &HostProgress) -> RollbackTimer {
+        let restarts = &progress.restarts;
+        let host = &restarts.node.name;
+        let mut files = progress.unconfirmed.clone();
+        let written = progress.files.iter().map(|(change, _)| change.path().to_owned());
+        files.extend(written.filter(|path| !progress.unconfirmed.contains(path)));
+        // After an interruption, the programs with proofs can have restarted already.
+        let proofs = self.proofs_of.get(host).into_iter().flatten().filter(|_| !progress.unconfirmed.is_empty());
+        let tested = proofs.filter_map(|proof| proof.claim.program());
+        let mut programs: Vec<_> = tested.chain(restarts.components.iter().map(|one| one.program)).collect();
+        let has_manifest = files.iter().any(|path| path.starts_with(&cx.layout(host).kube.manifests));
+        programs.extend((has_manifest || restarts.kubelet != Kubelet::Stays).then_some(Program::Kubelet));
+        programs.sort();
+        programs.dedup();
+        let components: Vec<&Component> =
+            programs.into_iter().filter_map(|program| cx.observed.host(host)?.components.get(program)).collect();
+        let unit = |one: &&Component| if let Runs::Unit(unit) = &one.runs { Some(unit.clone()) } else { None };
+        RollbackTimer {
+            seconds: SECONDS,
+            files,
+            units: components.iter().filter_map(unit).collect(),
+            pods: components.iter().filter(|one| unit(one).is_none()).map(|one| one.program).collect(),
+        }
     }
 }

@@ -156,10 +156,8 @@ impl Progress {
     async fn host_by_host(&self, cx: &Ctx, hosts: Vec<Planned<'_>>, batches: Batches, plan: &mut Plan) -> Result<()> {
         let all = || hosts.iter().map(|(host, _)| &host.restarts);
         let impact = HostRestarts::impact(cx, &all().cloned().collect::<Vec<_>>());
-        let restarts_etcd =
-            |host: &HostProgress| !host.restarts.of(&[Program::Etcd]).is_empty() || self.may_roll_back_etcd(host);
-        let members = hosts.iter().filter(|(host, _)| restarts_etcd(host));
-        let members: Vec<_> = members.map(|(host, _)| host.restarts.node.name.clone()).collect();
+        let members = hosts.iter().filter(|(host, _)| self.restarts_etcd(host));
+        let members: Vec<_> = members.map(|(_, writes)| writes.host.clone()).collect();
         let first = all().position(HostRestarts::has_outdated_kubelet).map_or(0, |at| at + 1);
         let masters = all().filter(|host| host.node.role != Role::Worker).count();
         let (alone, together) = hosts.split_at(masters.max(first));

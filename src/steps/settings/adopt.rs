@@ -12,12 +12,13 @@ use super::{
     store::{Stored, StoredEdit, read_maps},
 };
 use crate::{
-    change::{Diff, FileChange, Rollout},
+    change::{Diff, FileChange, Rollout, settings::installer_lines},
     cluster::Role,
     formats::{renaming::has_word, secrets::masked},
     inspect::{
         POD_PROGRAMS, Runs,
         endpoint::MapSeen,
+        installer::Installer,
         kubeadm::{EditKind, ManualEdit, PATCHES, Settings},
         parity::KUBEADM_CONFIG,
         settings::Key,
@@ -189,6 +190,11 @@ pub async fn plan(cx: &Ctx, disputes: &Disputes) -> Result<Adoption> {
         adoption.add_patch(cx, file, file.edits(cx, &after), |name| is_overruled(file.program, name)).await?;
     }
     adoption.add_tasks();
+    let masters: Vec<_> = cx.answering().map(|node| &node.name).collect();
+    if let Some(installer) = Installer::recognize(&cx.remote, &masters).await {
+        let settings: Vec<_> = adoption.stored.0.iter().filter_map(StoredEdit::setting).collect();
+        adoption.remarks.extend(installer_lines(installer, &settings, &[]).into_iter().map(Remark::Task));
+    }
     Ok(adoption)
 }
 

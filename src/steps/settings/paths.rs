@@ -3,8 +3,8 @@
 use super::{Draft, Flag, refuse};
 use crate::{
     change::{Diff, settings::AUDIT_POLICY},
-    formats::manifest_mount::Mount,
-    inspect::{Component, ContainerPath, Runs, StaticPod, settings::Key},
+    formats::{manifest_mount::Mount, yaml},
+    inspect::{Component, ContainerPath, Runs, StaticPod, settings::Key, transition::Document},
     remote::{Program, SecretBytes},
     steps::prelude::*,
 };
@@ -46,6 +46,14 @@ pub(super) fn on_host(component: &Component, value: &str) -> PathBuf {
     component.on_host(value).unwrap_or_else(|| value.into())
 }
 
+/// Only the files of Kubernetes' own configuration kinds are shown. Any other, such as a kubeconfig or a list of tokens, can have a
+/// credential in a place that masking does not know.
+fn can_be_shown(file: &Document) -> bool {
+    let kind = yaml::parse::<serde_json::Value>(file.text()).unwrap_or_default()["kind"].take();
+    let is_plain = |kind: &str| kind == "Policy" || (kind.ends_with("Configuration") && !kind.starts_with("Encryption"));
+    file.file.kind == FileKind::Absent || (file.blocks.is_empty() && kind.as_str().is_some_and(is_plain))
+}
+
 fn path_in(flag: &Flag) -> Option<&str> {
     flag.value.as_deref().filter(|value| value.starts_with('/') && !value.starts_with("/dev/") && !value.contains(','))
 }
@@ -82,12 +90,7 @@ impl Draft<'_> {
                     None => self.find_elsewhere(component.program, flag, value, peers).await?,
                 };
                 let change = self.put(self.read(&path).await?, content.expose().to_vec(), Some(component));
-                // A kubeconfig for a webhook can have any credential, so only its size is shown.
-                change.diff = if change.new.blocks.is_empty() && !change.new.text().contains("users:") {
-                    Diff::Whole
-                } else {
-                    Diff::Hidden
-                };
+                change.diff = if [&change.old, &change.new].into_iter().all(can_be_shown) { Diff::Whole } else { Diff::Hidden };
                 change.origin = origin;
                 change.may_be_unread = true;
             }

@@ -11,10 +11,10 @@ use super::{
 use crate::{
     actions::kube::{KubeUndo, OldProxy, ProxyPods, RestartProxies},
     change::settings::Setting,
-    formats::{yaml, yaml_edit::field},
+    formats::yaml,
     inspect::{
         endpoint::{ApiMap, MapSeen},
-        settings::proxy_reports,
+        settings::{agrees, proxy_reports},
         side_by_side,
     },
     remote::{
@@ -68,15 +68,27 @@ pub(super) async fn plan(cx: &Ctx, api: &KubeLook, settings: &[&Setting]) -> Res
     }
     Ok((
         fields,
-        Some(Remark::NotTested(tr!("a test start of kube-proxy before the change, because it runs on no master"))),
+        Some(Remark::NotTested(tr!(
+            "a test start of kube-proxy before the change, because banister found no process of it"
+        ))),
     ))
 }
 
 impl ProxySettings {
     /// Whether a pod reports the new values. `None` if that cannot be seen.
-    fn is_current(&self, reported: &Value) -> Option<bool> {
-        let is_visible = |one: &Field| one.value.is_some() && !field(reported, &one.key.path()).is_null();
-        self.0.iter().all(is_visible).then(|| self.0.iter().all(|one| one.is_in(reported)))
+    fn is_current<'r>(&self, reported: &'r Value) -> Option<bool> {
+        let find = |one: &Field| {
+            let named = |value: &'r Value, key: &String| {
+                value.as_object()?.iter().find(|(own, _)| own.eq_ignore_ascii_case(key)).map(|(_, value)| value)
+            };
+            one.key.path().iter().try_fold(reported, named)
+        };
+        let results: Option<Vec<_>> = self
+            .0
+            .iter()
+            .map(|one| Some(agrees(one.value.as_ref().filter(|value| !value.is_object())?, find(one)?)))
+            .collect();
+        results.map(|results| results.iter().all(|is_same| *is_same))
     }
 }
 

@@ -12,6 +12,7 @@ use crate::{
     inspect::{
         endpoint::{ApiMap, MapSeen},
         kubeadm::{Settings, section_of},
+        settings::Key,
     },
     remote::Program,
     steps::{kubeadm::endpoint::maps::Maps, prelude::*},
@@ -45,7 +46,18 @@ impl StoredEdit {
         Self::Volume { program, inside: mount.path.clone(), volume: Some(volume) }
     }
 
-    pub(super) fn is_of_kubelet(&self) -> bool {
+    /// The flag or field that it sets or removes.
+    pub(super) fn setting(&self) -> Option<(Key, Option<Value>)> {
+        match self {
+            Self::Flag { program, name, values } => {
+                Some((Key::new(*program, name), values.last().map(|value| value.as_str().into())))
+            }
+            Self::Kubelet(Field { key, value }) => Some((key.clone(), value.clone())),
+            Self::Volume { .. } => None,
+        }
+    }
+
+    fn is_of_kubelet(&self) -> bool {
         matches!(self, Self::Kubelet(_))
     }
 

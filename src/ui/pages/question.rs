@@ -8,7 +8,8 @@ use crate::{
     engine::{Risk, confirm::ConfirmRequest, texts},
     ui::{
         brief::{Brief, Change},
-        browser, details,
+        browser::{self, Work},
+        details,
         draw::{Lines, Tone, span},
         model::Model,
         steps::StepRow,
@@ -63,7 +64,11 @@ fn add_brief(brief: &Brief, first: &StepRow, rows: usize, lines: &mut Lines) {
     }
     let mut facts = facts(brief, first, width);
     let room = rows.saturating_sub(lead.all.len() + voters.all.len() + facts.all.len());
-    let changes = if has_commands(brief) { commands(brief, width) } else { changes(brief, width, room) };
+    let mut changes = if has_commands(brief) { commands(&brief.first_work, width) } else { changes(brief, width, room) };
+    // For a change of settings, the diff is what the operator approves.
+    if brief.is_group && first.info.id.kind.starts_with("config.") {
+        changes.all.extend(commands(&Work { commands: Vec::new(), ..brief.first_work.clone() }, width).all);
+    }
     // A note is about its own step, so it would mislead beside others.
     let most = if brief.is_group { 0 } else { NOTES };
 
@@ -118,9 +123,9 @@ fn has_commands(brief: &Brief) -> bool {
     !brief.is_group && !brief.first_work.is_empty()
 }
 
-fn commands(brief: &Brief, width: usize) -> Lines {
+fn commands(work: &Work, width: usize) -> Lines {
     let mut lines = Lines::new(width);
-    browser::add_work(&brief.first_work, WORK, &mut lines);
+    browser::add_work(work, WORK, &mut lines);
     if lines.all.len() >= WORK {
         lines.all.truncate(WORK - 1);
         lines.line(trs!("… press d for the rest"), Tone::Dim);
