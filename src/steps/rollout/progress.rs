@@ -103,7 +103,8 @@ impl HostProgress {
             return Ok(Self { files, restarts, unconfirmed });
         };
         let earlier = Earlier::of_check(seen);
-        for running in read_running(&cx.remote.cached(), &node.name).await?.iter().filter(|one| one.is_managed()) {
+        let processes = read_running(&cx.remote.cached(), &node.name).await?;
+        for running in processes.iter().filter(|one| one.is_managed()) {
             // Only the preflight check has read the units.
             let installed = seen.components.get(running.program).unwrap_or(running);
             let is_missed = |file: &FileState, is_written| {
@@ -128,6 +129,9 @@ impl HostProgress {
                     _ => restarts.hasten_pods(),
                 }
             }
+        }
+        if order == Order::OnProbation {
+            restarts.add_dependent_apiserver(&processes);
         }
         Ok(Self { files, restarts, unconfirmed })
     }

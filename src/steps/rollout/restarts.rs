@@ -79,6 +79,19 @@ impl HostRestarts {
         }
     }
 
+    /// Restarts an apiserver together with the only etcd member that it uses. Otherwise, it would accept requests without answering
+    /// them, which delays kubelet's start of the new member by minutes, and would take as long again to reconnect.
+    pub(super) fn add_dependent_apiserver(&mut self, running: &[Component]) {
+        let depends = |one: &&Component| {
+            one.program == Program::Apiserver
+                && one.is_managed()
+                && one.flag("etcd-servers").is_some_and(|all| !all.contains(','))
+        };
+        if !self.of(&[Program::Etcd]).is_empty() && self.of(&[Program::Apiserver]).is_empty() {
+            self.components.extend(running.iter().find(depends).cloned());
+        }
+    }
+
     pub(in crate::steps) fn processes(&self) -> Vec<ProcessId> {
         let components = self.components.iter().filter_map(ProcessId::of);
         components.chain(self.kubelet_process).chain(self.containers.iter().map(|(_, process)| *process)).collect()

@@ -19,6 +19,14 @@ pub fn has_flag(program: &str, flag: &str) -> String {
     format!("tr '\\0' '\\n' </proc/$(pidof -s {program})/cmdline | grep -qx -- '{flag}'")
 }
 
+/// After a restart of the only apiserver, its clients need a moment to reconnect.
+pub fn wait_until_checked(story: &Story) {
+    wait_for("a check without blockers", Duration::from_mins(2), || {
+        let ran = story.operator.desk.run(&["check"], &story.file());
+        if ran.code == Some(0) { Ok(()) } else { Err(ran.last()) }
+    });
+}
+
 pub fn mistakes_change_nothing(story: &Story) {
     let before = story.on_masters(STATE);
     story.save("policy.yaml", "apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: All}]\n");
@@ -100,6 +108,7 @@ pub fn a_change_is_undone(story: &Story) {
     story.on_masters(&format!("! {}", has_flag("kube-apiserver", "--max-requests-inflight=500")));
     assert_eq!(files(), before);
     story.kubectl("! k -n kube-system get configmaps -o yaml | grep -q max-requests-inflight");
+    wait_until_checked(story);
 }
 
 /// The apiserver starts with this flag, but no longer trusts the kubelets, whose certificates are self-signed.
@@ -123,8 +132,8 @@ pub fn the_host_rolls_back_without_banister(story: &Story) {
     wait_for("the timer", Duration::from_mins(4), || {
         Some(has_flag()).filter(|files| !files.is_empty()).map_or(Ok(()), Err)
     });
-    story.kubectl("k get --raw /readyz");
     story.assert_healthy();
+    wait_until_checked(story);
 }
 
 pub fn a_new_master_has_the_settings(story: &Story) {

@@ -1,12 +1,13 @@
 //! The ready-made changes.
 
-use super::changes::{SET, has_flag};
+use super::changes::{SET, has_flag, wait_until_checked};
 use crate::{hosts::say, identity::story::Story};
 
 pub fn requests_are_audited(story: &Story) {
     story.run_with(&SET, &["--preset=audit"]).with_code(0);
     story.run(&["undo"]).with_code(0);
     story.on_masters("! grep -r audit /etc/kubernetes/manifests");
+    wait_until_checked(story);
     story.run_with(&SET, &["--preset=audit"]).with_code(0).saying("a test request appears in the audit log");
     for master in &story.lab.masters {
         let server = format!("--server https://{}:6443", master.address);
@@ -29,6 +30,7 @@ pub fn an_oidc_token_logs_in(story: &Story) {
     let url = format!("apiserver.oidc-issuer-url={issuer}");
     let untrusted = ["--preset=oidc", "apiserver.oidc-client-id=kubernetes", &url];
     say(story.run_with(&SET, &untrusted).with_code(1).saying("cannot use the issuer").saying("was rolled back").last());
+    wait_until_checked(story);
 
     let ca = format!("apiserver.oidc-ca-file=@{}", story.path("issuer.pem").display());
     let file = format!("--token-file={}", story.path("token").display());
