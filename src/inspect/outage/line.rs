@@ -210,10 +210,12 @@ fn reason_to_resign(entries: &[Entry]) -> Option<&Entry> {
 
 /// A known cause comes first, but only among the last errors: a process that has run for long has survived many.
 fn last_error(entries: &[Entry]) -> Option<&Entry> {
-    let recent = || entries.iter().rev().take(400).filter(|entry| entry.level >= Level::Warning).take(20);
+    // Kubernetes 1.36 logs this as an error at every start.
+    let matters = |entry: &&Entry| entry.level >= Level::Warning && !entry.text.contains("manifest file is empty, ignoring");
+    let recent = || entries.iter().rev().take(400).filter(matters).take(20);
     let with_cause = |level| recent().find(|entry| entry.level >= level && Cause::of(&entry.text).is_some());
     let is_error = |entry: &&Entry| entry.level == Level::Error || entry.text.contains("tls: ");
-    let last_words = entries.last().filter(is_error);
+    let last_words = entries.last().filter(is_error).filter(matters);
     last_words
         .or_else(|| with_cause(Level::Error))
         .or_else(|| recent().find(is_error))

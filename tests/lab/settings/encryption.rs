@@ -88,7 +88,7 @@ pub fn is_rotated_despite_a_crash_in_every_round(story: &Story) {
     // Each of them leaves a master in a different state.
     let moments = [
         ("add-key", "stop the timer", 2),
-        ("use-key", "restart kube-apiserver", 2),
+        ("use-key", "restart apiserver", 2),
         ("rewrite", ": action ", 1),
         ("drop-keys", "verify that", 1),
     ];
