@@ -118,8 +118,8 @@ impl Practice {
                 if matches!(op, Op::Do(Do::InstallPackages { .. } | Do::RemovePackages { .. })) {
                     self.until_unlocked(host).await;
                 }
-                if let Op::Do(Do::RestartProcess { pid, grace, .. }) = op {
-                    super::kube::shutdown::delay(&self.shared, host, *pid, *grace).await;
+                if let Op::Do(Do::RestartProcess { unit, pid, grace, .. }) = op {
+                    super::kube::shutdown::delay(&self.shared, host, unit.as_deref(), *pid, *grace).await;
                 }
                 self.shared.clock().sleep(ops::takes(op)).await;
                 ops::run(&mut self.shared.lock(), host, op, &[])

@@ -50,7 +50,8 @@ pub(super) fn on_host(component: &Component, value: &str) -> PathBuf {
 /// credential in a place that masking does not know.
 fn can_be_shown(file: &Document) -> bool {
     let kind = yaml::parse::<serde_json::Value>(file.text()).unwrap_or_default()["kind"].take();
-    let is_plain = |kind: &str| kind == "Policy" || (kind.ends_with("Configuration") && !kind.starts_with("Encryption"));
+    let is_plain =
+        |kind: &str| kind == "Policy" || (kind.ends_with("Configuration") && !kind.starts_with("Encryption"));
     file.file.kind == FileKind::Absent || (file.blocks.is_empty() && kind.as_str().is_some_and(is_plain))
 }
 
@@ -90,7 +91,8 @@ impl Draft<'_> {
                     None => self.find_elsewhere(component.program, flag, value, peers).await?,
                 };
                 let change = self.put(self.read(&path).await?, content.expose().to_vec(), Some(component));
-                change.diff = if [&change.old, &change.new].into_iter().all(can_be_shown) { Diff::Whole } else { Diff::Hidden };
+                change.diff =
+                    if [&change.old, &change.new].into_iter().all(can_be_shown) { Diff::Whole } else { Diff::Hidden };
                 change.origin = origin;
                 change.may_be_unread = true;
             }

@@ -64,7 +64,8 @@ fn add_brief(brief: &Brief, first: &StepRow, rows: usize, lines: &mut Lines) {
     }
     let mut facts = facts(brief, first, width);
     let room = rows.saturating_sub(lead.all.len() + voters.all.len() + facts.all.len());
-    let mut changes = if has_commands(brief) { commands(&brief.first_work, width) } else { changes(brief, width, room) };
+    let mut changes =
+        if has_commands(brief) { commands(&brief.first_work, width) } else { changes(brief, width, room) };
     // For a change of settings, the diff is what the operator approves.
     if brief.is_group && first.info.id.kind.starts_with("config.") {
         changes.all.extend(commands(&Work { commands: Vec::new(), ..brief.first_work.clone() }, width).all);
