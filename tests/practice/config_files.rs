@@ -1,6 +1,6 @@
 //! Only the keys that name files make a component need a file.
 
-use banister::inspect::{Finding, Severity};
+use banister::inspect::{Code, Finding, Severity};
 
 use super::renew_limits::{put, text};
 use crate::support::harness::TestCluster;
@@ -50,7 +50,8 @@ async fn valid_files_yield_no_findings() {
         ),
     ] {
         let findings = findings_with(scenario, flag, content).await;
-        assert!(findings.is_empty(), "{content}: {findings:#?}");
+        // The flag itself is a manual edit, which kubeadm does not know.
+        assert!(findings.iter().all(|one| one.code == Code::KubeadmPodDiffers), "{content}: {findings:#?}");
     }
 }
 

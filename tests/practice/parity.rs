@@ -126,9 +126,9 @@ fn the_replacement_in_a_production_cluster_is_like_the_others() {
         assert!(at("kubeadm.ready@master04") < at("kubeadm.pods@master04"), "{steps:?}");
         let told = format!("{:?}{:?}", ran.events, desk.run_log());
         assert!(told.contains("--encryption-provider-config=") && !told.contains(KEY));
-        for code in [Code::MastersDiffer, Code::KubeadmPodDiffers] {
-            assert_eq!(found(&desk, code).await, []);
-        }
+        assert_eq!(found(&desk, Code::MastersDiffer).await, []);
+        // The new master has the manual edits of the others, and no further ones.
+        assert_eq!(found(&desk, Code::KubeadmPodDiffers).await, std::slice::from_ref(upgrade));
     });
 }
 
