@@ -128,7 +128,7 @@ impl Proof {
             Claim::Leads(program) => {
                 let name = program.name();
                 let path = format!("/apis/coordination.k8s.io/v1/namespaces/{OF_LEADERS}/leases/{name}");
-                let lease = open().await?.get(&path).await.map_err(text)?["spec"].take();
+                let lease = open().await?.get(&path).await.map_err(text)?["spec"].clone();
                 let renewed = |lease: &Value| lease["renewTime"].as_str()?.parse::<jiff::Timestamp>().ok();
                 let first = memory.lease.take().filter(|first| first["holderIdentity"] == lease["holderIdentity"]);
                 let first = memory.lease.insert(first.unwrap_or_else(|| lease.clone()));

@@ -59,7 +59,7 @@ impl Decision for Planned {
 
 /// Whether a finding forbids restarts of the control plane.
 pub(super) fn blocks(finding: &Finding) -> bool {
-    prevents_restarts(finding)
+    (prevents_restarts(finding) && finding.code != Code::SettingUnconfirmed)
         || finding.with_causes().any(|one| matches!(one.code, Code::ApiserverDown | Code::TransitionUnfinished))
 }
 
@@ -129,6 +129,10 @@ impl Procedure for Configure {
             trs!("To continue an interrupted change, banister needs its settings again."),
             trs!("Repeat the same `banister config` command."),
         ))
+    }
+
+    fn confirms_changes(&self) -> bool {
+        true
     }
 
     fn offer(&self, now: &Situation) -> Offer {

@@ -108,6 +108,10 @@ impl Procedure for Encrypt {
         })
     }
 
+    fn confirms_changes(&self) -> bool {
+        true
+    }
+
     fn offer(&self, now: &Situation) -> Offer {
         let mut apiservers = now
             .cluster

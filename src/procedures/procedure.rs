@@ -64,6 +64,11 @@ pub trait Procedure: Send + Sync {
         false
     }
 
+    /// Whether it changes hosts on probation, and so can confirm the change of an interrupted run.
+    fn confirms_changes(&self) -> bool {
+        false
+    }
+
     /// Whether it can bring back a component that works on no master. Then that does not block it.
     fn ends_outage(&self, _: &Cluster, _: &Observed) -> bool {
         false
@@ -158,6 +163,11 @@ impl dyn Procedure + '_ {
         }
         if finding.is_about_no_connection() {
             return Severity::Block;
+        }
+        // The timer would restore files and restart components in the middle of another change.
+        if finding.code == Code::SettingUnconfirmed {
+            let is_safe = self.profile().nature != Nature::Change || self.confirms_changes();
+            return if is_safe { Severity::Warn } else { Severity::Block };
         }
         // Any change or backup would reach only one side. An undo can bring back the members that a restore has stopped.
         if finding.code == Code::EtcdSplit && !self.is_undo() {

@@ -1538,3 +1538,6 @@
 "A quote is not closed.": "引号没有闭合。"
 "Enter a setting, such as: {example}": "输入配置项，例如：{example}"
 "To keep them, run `banister config adopt {cluster}` if all hosts have the same edits, and otherwise add --from HOST or --per-host. It restarts nothing.": "如果所有主机的修改相同，运行 `banister config adopt {cluster}` 即可保留；否则加上 --from HOST 或 --per-host。该命令不会重启任何组件。"
+"an unconfirmed change is about to be rolled back": "一项未确认的变更即将被回滚"
+"Unless the run that has made it confirms it, a timer restores the old files and restarts their components within three minutes.": "除非执行该变更的任务予以确认，否则定时器会在三分钟内恢复旧文件并重启相关组件。"
+"If that run was interrupted, repeat its command. To roll the change back now, execute `sh {dir}/rollback` on this host.": "如果该任务已中断，重新运行其命令。若要立即回滚，在此主机上执行 `sh {dir}/rollback`。"

@@ -230,6 +230,7 @@ codes! {
     FileNotMounted = "file.not-mounted",
     FileDenied = "file.permission-denied",
     FileNotLoaded = "file.not-loaded",
+    SettingUnconfirmed = "setting.unconfirmed",
     SettingRefused = "setting.refused",
     SettingWrong = "setting.wrong",
     HostPodsFail = "host.pods-fail",

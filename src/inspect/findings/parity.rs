@@ -10,7 +10,7 @@ use crate::{
         kubeadm::PATCHES,
         parity::{Need, Parity, Why},
     },
-    remote::clean,
+    remote::{clean, op::RollbackTimer},
 };
 
 pub(super) fn check(view: &View<'_>, parity: &Parity) {
@@ -50,6 +50,17 @@ pub(super) fn check(view: &View<'_>, parity: &Parity) {
             fix,
         );
     }
+    for host in &parity.unconfirmed {
+        view.on(view.cluster.node(host)).block(
+            Code::SettingUnconfirmed,
+            tr!("an unconfirmed change is about to be rolled back"),
+            trs!("Unless the run that has made it confirms it, a timer restores the old files and restarts their components within three minutes."),
+            tr!(
+                "If that run was interrupted, repeat its command. To roll the change back now, execute `sh {dir}/rollback` on this host.",
+                dir = RollbackTimer::DIR
+            ),
+        );
+    }
     check_edits(view, parity);
     if parity.has_unfinished_key {
         view.on(None).warn(
@@ -86,7 +97,7 @@ fn check_edits(view: &View<'_>, parity: &Parity) {
     };
     // An edit may be why a component fails, and must not become permanent then.
     let has_outage = view.of(Role::Existing).any(|(_, seen)| !seen.outages.is_empty());
-    if !parity.by_hand.is_empty() && !has_outage {
+    if !parity.by_hand.is_empty() && !has_outage && parity.unconfirmed.is_empty() {
         let finding = Finding::block(
             None,
             tr!("`kubeadm upgrade` would revert these settings: {settings}", settings = words(&parity.by_hand)),

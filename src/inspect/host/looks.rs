@@ -74,6 +74,7 @@ pub(in crate::inspect) fn usual_looks(cluster: &Cluster, node: &Node) -> Vec<Loo
         secret(etcd.ca_key()),
         secret(kube.admin_conf.clone()),
         file(CALICO_NAME.into()),
+        file(crate::remote::op::RollbackTimer::PENDING.into()),
         file(hosts_file::PATH.into()),
         secret(KEEPALIVED_CONF[0].into()),
     ]);

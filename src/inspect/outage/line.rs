@@ -211,7 +211,8 @@ fn reason_to_resign(entries: &[Entry]) -> Option<&Entry> {
 /// A known cause comes first, but only among the last errors: a process that has run for long has survived many.
 fn last_error(entries: &[Entry]) -> Option<&Entry> {
     // Kubernetes 1.36 logs this as an error at every start.
-    let matters = |entry: &&Entry| entry.level >= Level::Warning && !entry.text.contains("manifest file is empty, ignoring");
+    let matters =
+        |entry: &&Entry| entry.level >= Level::Warning && !entry.text.contains("manifest file is empty, ignoring");
     let recent = || entries.iter().rev().take(400).filter(matters).take(20);
     let with_cause = |level| recent().find(|entry| entry.level >= level && Cause::of(&entry.text).is_some());
     let is_error = |entry: &&Entry| entry.level == Level::Error || entry.text.contains("tls: ");

@@ -31,6 +31,8 @@ pub struct Parity {
     pub by_hand: BTreeMap<&'static str, Vec<String>>,
     /// The same for those that the patches of `config adopt` keep.
     pub patched: BTreeMap<&'static str, Vec<String>>,
+    /// The masters and etcd hosts on which a timer is about to roll back a change.
+    pub unconfirmed: Vec<HostName>,
     /// Whether a master's encryption config is in the middle of a change of its key.
     pub has_unfinished_key: bool,
     /// Text of kubelet's configuration file, as kubeadm writes it.
@@ -76,6 +78,13 @@ pub async fn read(cluster: &Cluster, remote: &Reader, observed: &Observed, store
     let new = cluster.masters.target().filter(is_new);
     let new: Vec<_> = new.filter(|node| can_join && observed.host(&node.name).is_some()).collect();
     let mut parity = Parity::default();
+    for node in
+        cluster.masters.keep.iter().chain(&cluster.etcd_hosts.keep).filter(|node| observed.host(&node.name).is_some())
+    {
+        if remote.on(&node.name).unconfirmed_files().await.is_ok_and(|files| !files.is_empty()) {
+            parity.unconfirmed.push(node.name.clone());
+        }
+    }
     let keyrings = Keyring::of_masters(cluster, observed, remote).await.unwrap_or_default();
     parity.has_unfinished_key = keyrings.iter().any(Keyring::is_unfinished);
     if !can_join && staying(cluster, observed).len() < 2 {

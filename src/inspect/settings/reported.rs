@@ -13,7 +13,7 @@ use crate::{
 };
 
 pub async fn kubelet_reports(api: &KubeLook, node: &str) -> Result<Value, KubeError> {
-    Ok(api.get(&format!("{}/proxy/configz", Node::path(node))).await?["kubeletconfig"].take())
+    Ok(api.get(&format!("{}/proxy/configz", Node::path(node))).await?["kubeletconfig"].clone())
 }
 
 /// `None` if kube-proxy does not answer on its usual port. It reports its internal form, whose names can differ from the file's.

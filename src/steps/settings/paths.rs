@@ -49,7 +49,7 @@ pub(super) fn on_host(component: &Component, value: &str) -> PathBuf {
 /// Only the files of Kubernetes' own configuration kinds are shown. Any other, such as a kubeconfig or a list of tokens, can have a
 /// credential in a place that masking does not know.
 fn can_be_shown(file: &Document) -> bool {
-    let kind = yaml::parse::<serde_json::Value>(file.text()).unwrap_or_default()["kind"].take();
+    let kind = yaml::parse::<serde_json::Value>(file.text()).unwrap_or_default()["kind"].clone();
     let is_plain =
         |kind: &str| kind == "Policy" || (kind.ends_with("Configuration") && !kind.starts_with("Encryption"));
     file.file.kind == FileKind::Absent || (file.blocks.is_empty() && kind.as_str().is_some_and(is_plain))
@@ -163,5 +163,32 @@ impl Draft<'_> {
                 key = Key::new(program, &flag.name)
             ),
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_file_that_cannot_hold_credentials_is_shown() {
+        let is_shown = |text: &str| {
+            let file = FileState {
+                path: "/a".into(),
+                kind: FileKind::File,
+                link: false,
+                mode: 0o600,
+                user: "root".into(),
+                group: "root".into(),
+                size: 1,
+                changed: 0,
+                sha256: None,
+            };
+            can_be_shown(&Document::new(file, text.into()))
+        };
+        assert!(is_shown(AUDIT_POLICY.1));
+        for text in ["31ada4fd,alice,1\n", "kind: Config\nusers: []\n", "kind: EncryptionConfiguration\n", "[1]"] {
+            assert!(!is_shown(text), "{text}");
+        }
     }
 }

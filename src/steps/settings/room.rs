@@ -61,7 +61,7 @@ pub(super) async fn check_pods(
         return Ok(());
     }
     let pods = api.list(&format!("/api/v1/pods?fieldSelector=spec.nodeName%3D{node}"), requests).await?;
-    let status = api.get(&NodeObject::path(node)).await?["status"].take();
+    let status = api.get(&NodeObject::path(node)).await?["status"].clone();
     let new: Value = super::fields::apply_all(fields, &reported.to_string())
         .ok()
         .and_then(|text| text.parse().ok())

@@ -129,6 +129,7 @@ pub fn the_host_rolls_back_without_banister(story: &Story) {
     assert_eq!(ran.code, None, "{}", ran.last());
     let has_flag = || story.lab.on("master01", "grep -rl /proc/none /etc/kubernetes/manifests || true");
     assert_ne!(has_flag(), "");
+    story.run(&["renew", "--all"]).with_code(4).saying("setting.unconfirmed");
     wait_for("the timer", Duration::from_mins(4), || {
         Some(has_flag()).filter(|files| !files.is_empty()).map_or(Ok(()), Err)
     });
