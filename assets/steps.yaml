@@ -6965,6 +6965,25 @@ config.apply:
       short: 恢复文件并重启
       until: 这些文件再次被修改之前
       cost: 组件会再重启一次
+  questions:
+    timer-without-banister:
+      answer: fixed
+      en:
+        ask: Your connection drops while a master restarts with a bad flag. What happens?
+        choices:
+          - A timer on that master restores the old files
+          - The master stays down until you reconnect
+          - The other masters get the same bad flag
+        why: >-
+          The timer runs on the host, and only a successful test stops it.
+      zh:
+        ask: master 带着错误的参数重启时，你的连接断开了。会发生什么？
+        choices:
+          - 该 master 上的定时器会恢复旧文件
+          - 该 master 会一直停机，直到你重新连接
+          - 其他 master 也会得到这个错误参数
+        why: >-
+          定时器在主机上运行，只有测试通过才会停止它。
 
 config.kube-proxy:
   expected_seconds: 30
@@ -6997,6 +7016,25 @@ config.kube-proxy:
       short: 恢复 ConfigMap 并重启 Pod
       until: ConfigMap 再次被修改之前
       cost: Pod 会再重启一次
+  questions:
+    proxy-reads-at-start:
+      answer: fixed
+      en:
+        ask: Why does banister replace kube-proxy's pods after it edits the ConfigMap?
+        choices:
+          - kube-proxy reads its settings only at start
+          - The old pods would delete their rules
+          - Kubernetes rejects the edit otherwise
+        why: >-
+          A running kube-proxy keeps the settings that it started with.
+      zh:
+        ask: banister 修改 ConfigMap 后为什么要替换 kube-proxy 的 Pod？
+        choices:
+          - kube-proxy 只在启动时读取配置
+          - 旧 Pod 会删除自己的规则
+          - 否则 Kubernetes 会拒绝这次修改
+        why: >-
+          运行中的 kube-proxy 会一直使用启动时的配置。
 
 config.patches:
   expected_seconds: 2
@@ -7027,6 +7065,25 @@ config.patches:
       short: 恢复旧补丁
       until: 这些文件再次被修改之前
       cost: 下次升级会丢失这些修改
+  questions:
+    patches-need-option:
+      answer: fixed
+      en:
+        ask: When does an upgrade use the files in /etc/kubernetes/patches?
+        choices:
+          - Only if kubeadm gets the option --patches
+          - Always, because of the directory's name
+          - Only on the first master that it upgrades
+        why: >-
+          kubeadm does not look for patches unless it is told where they are.
+      zh:
+        ask: 升级何时会使用 /etc/kubernetes/patches 中的文件？
+        choices:
+          - 仅当 kubeadm 带有 --patches 选项时
+          - 总是使用，因为目录名如此
+          - 仅在第一台升级的 master 上
+        why: >-
+          除非指明位置，否则 kubeadm 不会查找补丁。
 
 config.store:
   expected_seconds: 2
@@ -7057,6 +7114,25 @@ config.store:
       short: 恢复旧的 ConfigMap
       until: 它们再次被修改之前
       cost: 下次升级会丢失这些配置
+  questions:
+    upgrade-regenerates:
+      answer: fixed
+      en:
+        ask: What happens in an upgrade to a flag that is only in the manifests?
+        choices:
+          - It disappears without a warning
+          - kubeadm copies it to the new manifest
+          - kubeadm stops and asks about it
+        why: >-
+          kubeadm generates each manifest from its ConfigMap, and not from the old file.
+      zh:
+        ask: 只写在清单中的参数在升级时会怎样？
+        choices:
+          - 它会在毫无提示的情况下丢失
+          - kubeadm 会把它复制到新清单
+          - kubeadm 会停下来询问
+        why: >-
+          kubeadm 根据 ConfigMap 生成清单，而不是根据旧文件。
 
 config.verify:
   expected_seconds: 3
@@ -7119,6 +7195,25 @@ encryption.add-key:
       short: 无：重新运行即可继续
       until: 不可回滚；失败的 master 由其定时器回滚
       cost: 无
+  questions:
+    read-before-write:
+      answer: fixed
+      en:
+        ask: Why is the new key added as the last provider?
+        choices:
+          - All apiservers must read it before any writes with it
+          - The last provider is the one that encrypts new data
+          - etcd accepts a new key only at the end of the list
+        why: >-
+          An apiserver writes with its first provider. The others could not read those Secrets yet.
+      zh:
+        ask: 为什么把新密钥添加为最后一个 provider？
+        choices:
+          - 必须所有 apiserver 都能读取后才能用它写入
+          - 最后一个 provider 用于加密新数据
+          - etcd 只接受位于列表末尾的新密钥
+        why: >-
+          apiserver 用第一个 provider 写入，而其他 apiserver 此时还无法读取这些 Secret。
 
 encryption.drop-keys:
   expected_seconds: 90
@@ -7152,6 +7247,25 @@ encryption.drop-keys:
       short: 无：重新运行即可继续
       until: 不可回滚；失败的 master 由其定时器回滚
       cost: 无
+  questions:
+    proof-from-etcd:
+      answer: fixed
+      en:
+        ask: What proves that no Secret needs the old key?
+        choices:
+          - Reading the stored values from etcd itself
+          - Listing all Secrets through the apiserver
+          - Waiting until all apiservers are ready
+        why: >-
+          The apiserver decrypts with any of its keys, and does not say which one it has used.
+      zh:
+        ask: 什么能证明已没有 Secret 需要旧密钥？
+        choices:
+          - 直接从 etcd 读取存储的值
+          - 通过 apiserver 列出所有 Secret
+          - 等待所有 apiserver 就绪
+        why: >-
+          apiserver 会用任一密钥解密，且不会说明用了哪一个。
 
 encryption.rewrite:
   expected_seconds: 20
@@ -7185,6 +7299,25 @@ encryption.rewrite:
       short: 无：内容保持不变
       until: 不可回滚
       cost: 无
+  questions:
+    empty-patch:
+      answer: fixed
+      en:
+        ask: Why does banister send an empty patch instead of saving a copy of each Secret?
+        choices:
+          - It cannot overwrite another client's change
+          - It makes etcd encrypt the value by itself
+          - It hides the write from the audit log
+        why: >-
+          The apiserver applies the patch to the current content, and stores that with the new key.
+      zh:
+        ask: banister 为什么发送空补丁，而不是保存每个 Secret 的副本？
+        choices:
+          - 它不会覆盖其他客户端的修改
+          - 它让 etcd 自行加密该值
+          - 它让这次写入不出现在审计日志中
+        why: >-
+          apiserver 把补丁应用于当前内容，再用新密钥存储。
 
 encryption.store:
   expected_seconds: 2
@@ -7215,6 +7348,25 @@ encryption.store:
       short: 无：apiserver 需要它
       until: 不可回滚
       cost: 无
+  questions:
+    flag-in-upgrade:
+      answer: fixed
+      en:
+        ask: What would an upgrade do if kubeadm-config lacked the encryption flag?
+        choices:
+          - Start an apiserver that cannot read the Secrets
+          - Decrypt all Secrets before the first restart
+          - Keep the flag from the current manifest
+        why: >-
+          The new manifest would not name the file that has the key.
+      zh:
+        ask: 如果 kubeadm-config 缺少加密参数，升级会怎样？
+        choices:
+          - 启动一个无法读取 Secret 的 apiserver
+          - 在首次重启前解密所有 Secret
+          - 保留当前清单中的参数
+        why: >-
+          新清单不会指向保存密钥的文件。
 
 encryption.use-key:
   expected_seconds: 90
@@ -7247,6 +7399,25 @@ encryption.use-key:
       short: 无：重新运行即可继续
       until: 不可回滚；失败的 master 由其定时器回滚
       cost: 无
+  questions:
+    old-secrets-keep-key:
+      answer: fixed
+      en:
+        ask: After this step, which key protects a Secret that nobody has changed?
+        choices:
+          - The one that it was last written with, if any
+          - The new key, as soon as the apiserver restarts
+          - Both keys, until the old one is removed
+        why: >-
+          A key applies only to later writes, so the next step writes each Secret again.
+      zh:
+        ask: 此步骤之后，未被修改过的 Secret 由哪个密钥保护？
+        choices:
+          - 上次写入时使用的密钥（如果有）
+          - apiserver 重启后即为新密钥
+          - 两个密钥，直到旧密钥被移除
+        why: >-
+          密钥只对之后的写入生效，因此下一步会重新写入每个 Secret。
 
 encryption.verify:
   expected_seconds: 5

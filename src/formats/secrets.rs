@@ -66,7 +66,7 @@ fn is_secret_variable(name: &str, value: &str) -> bool {
     (can_be || names_secret(&name))
         && !value.is_empty()
         && !value.starts_with('/')
-        && !["true", "false"].contains(&value)
+        && !["true", "false", "0", "1"].contains(&value)
 }
 
 fn hidden(secret: &str) -> String {

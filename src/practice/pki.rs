@@ -1,6 +1,6 @@
 //! Certificates of the simulated clusters, created again for each one.
 
-use std::net::IpAddr;
+use std::{net::IpAddr, sync::LazyLock};
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, DnValue, Error,
@@ -11,6 +11,9 @@ use time::{Duration, OffsetDateTime};
 /// Age and lifetime of the certificates in days.
 pub const ISSUED: i64 = 400;
 pub const LASTS: i64 = 3650;
+
+/// Certificates of the same age get the same dates, even if a new second begins while they are made.
+static TODAY: LazyLock<OffsetDateTime> = LazyLock::new(OffsetDateTime::now_utc);
 
 /// Certificate and its key. A CA can sign others.
 pub type Pair = CertifiedIssuer<'static, KeyPair>;
@@ -28,7 +31,7 @@ pub fn params(subject: &[(DnType, &str)], age: i64, lasts: i64) -> CertificatePa
         };
         params.distinguished_name.push(kind.clone(), value);
     }
-    params.not_before = OffsetDateTime::now_utc() - Duration::days(age);
+    params.not_before = *TODAY - Duration::days(age);
     params.not_after = params.not_before + Duration::days(lasts);
     params
 }

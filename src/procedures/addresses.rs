@@ -8,7 +8,7 @@ use super::{
     Examination, Listing, Procedure, Profile, Steps, Workplace,
     examination::Decision,
     offer::{Offer, Situation, Verdict},
-    repair::FILES,
+    repair_round::FILES,
     transition::{self, context, examined},
 };
 use crate::{

@@ -3,7 +3,7 @@
 use super::{
     rebuild::REBUILD,
     renew::{RENEW, RESTART},
-    repair::{FILES, OBJECTS},
+    repair_round::{FILES, OBJECTS},
     restore::{API, ETCD, MASTERS},
 };
 use crate::{

@@ -60,7 +60,9 @@ impl Decision for Planned {
 /// Whether a finding forbids restarts of the control plane.
 pub(super) fn blocks(finding: &Finding) -> bool {
     (prevents_restarts(finding) && finding.code != Code::SettingUnconfirmed)
-        || finding.with_causes().any(|one| matches!(one.code, Code::ApiserverDown | Code::TransitionUnfinished))
+        || finding
+            .with_causes()
+            .any(|one| matches!(one.code, Code::ApiserverDown | Code::EtcdDeadVoter | Code::TransitionUnfinished))
 }
 
 /// The verdict for the menu if that is so.
@@ -127,7 +129,7 @@ impl Procedure for Configure {
             None,
             tr!("no setting was named"),
             trs!("To continue an interrupted change, banister needs its settings again."),
-            trs!("Repeat the same `banister config` command."),
+            trs!("Repeat the command of that change, with the same settings."),
         ))
     }
 

@@ -34,6 +34,7 @@ mod rebuild;
 mod refresh;
 mod renew;
 mod repair;
+mod repair_round;
 mod restore;
 mod rotate;
 mod run;

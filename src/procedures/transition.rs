@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Examination, Steps, Workplace, examination::Decision, renew::RESTART, repair::FILES};
+use super::{Examination, Steps, Workplace, examination::Decision, renew::RESTART, repair_round::FILES};
 use crate::{
     actions::ActionError,
     cluster::Role,

@@ -171,11 +171,11 @@ impl Lab {
     pub fn cluster_file_of(&self, masters: usize, more: &str) -> PathBuf {
         let all = String::from_utf8(self.read("cluster.yaml")).expect("text");
         let (head, rest) = all.split_once("masters:\n").expect("masters");
-        let (rest, workers) = rest.split_once("workers:\n").expect("workers");
+        let (rest, workers) = rest.split_at(rest.find("workers:\n").unwrap_or(rest.len()));
         let hosts: Vec<_> = rest.lines().filter(|l| l.starts_with("  - ")).map(|l| format!("{l}\n")).collect();
         let path = self.state().join("other.yaml");
         let masters = hosts[..masters].concat();
-        std::fs::write(&path, format!("{head}{more}masters:\n{masters}workers:\n{workers}")).expect("a file");
+        std::fs::write(&path, format!("{head}{more}masters:\n{masters}{workers}")).expect("a file");
         path
     }
 

@@ -5,10 +5,8 @@ use clap::ValueEnum;
 use crate::{inspect::settings::Key, remote::Program};
 
 /// The path and the content of the policy of [`Preset::Audit`].
-pub const AUDIT_POLICY: (&str, &str) = (
-    "/etc/kubernetes/audit/policy.yaml",
-    include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/presets/audit-policy.yaml")),
-);
+pub const AUDIT_POLICY: (&str, &str) =
+    ("/etc/kubernetes/audit/policy.yaml", include_str!("../../../assets/presets/audit-policy.yaml"));
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Preset {

@@ -4,7 +4,4 @@ mod plan;
 pub mod rewrite;
 pub mod rounds;
 
-pub use plan::{KeyChange, Wanted, plan};
-
-/// The step that adds the flag and its mount to kubeadm's settings. No undo may take them out again.
-pub const STORE: crate::engine::About = super::settings::store::ABOUT.renamed("encryption.store");
+pub use plan::{KeyChange, STORE, Wanted, plan};

@@ -16,11 +16,14 @@ use crate::{
         prelude::*,
         settings::{
             Draft, Flag, Prover, in_order, refuse,
-            store::{Stored, StoredEdit},
+            store::{self, Stored, StoredEdit},
             test_flags,
         },
     },
 };
+
+/// The step that adds the flag and its mount to kubeadm's settings. No undo may take them out again.
+pub const STORE: About = store::ABOUT.renamed("encryption.store");
 
 const FLAG: &str = "encryption-provider-config";
 const FILE: &str = "/etc/kubernetes/encryption/config.yaml";

@@ -160,6 +160,16 @@ pub async fn plan(cx: &Ctx, disputes: &Disputes) -> Result<Adoption> {
             stored.0.push(edits[0].1.clone());
             continue;
         }
+        if let Disputes::From(host) = disputes
+            && !files.iter().any(|file| file.node.name == *host && file.program == *program)
+        {
+            return fail(tr!(
+                "{host} does not run {program}, so it has no value for {name}",
+                host,
+                program = program.name(),
+                name
+            ));
+        }
         let chosen = edits.iter().find(|(host, _)| *disputes == Disputes::From((*host).clone()));
         stored.0.extend(chosen.map(|(_, edit)| edit.clone()));
         let hosts: Vec<_> = edits.iter().map(|(host, _)| host).collect();

@@ -12,6 +12,7 @@ mod paths;
 mod plan;
 mod proofs;
 pub mod proxy;
+mod refusal;
 mod room;
 pub mod store;
 mod trial;
@@ -22,18 +23,5 @@ pub(super) use draft::{Draft, in_order};
 pub(super) use flags::Flag;
 pub use plan::{Planned, plan};
 pub(super) use proofs::Prover;
+pub(super) use refusal::refuse;
 pub(super) use trial::test_flags;
-
-use crate::{inspect::Code, steps::prelude::*};
-
-/// The error for a change that is refused before it begins.
-pub(super) fn refuse<T>(
-    host: Option<&HostName>,
-    what: impl Into<String>,
-    why: impl Into<String>,
-    fix: impl Into<String>,
-) -> Result<T> {
-    let finding =
-        Finding::block(host, crate::remote::clean::line(&what.into()), why, crate::remote::clean::line(&fix.into()));
-    Err(ActionError::Blocked(vec![Finding { code: Code::SettingRefused, ..finding }]))
-}

@@ -63,7 +63,7 @@ impl<'a> Planner<'a> {
                 let node = node_of(draft);
                 let reported = report(node.clone()).await;
                 if let Some((node, reported)) = node.as_ref().zip(reported.as_ref()) {
-                    room::check_pods(api, draft.host(), node, fields, reported).await?;
+                    room::check_pods(api, draft, node, fields, reported).await?;
                 }
                 draft.set_fields(component, &config_of(draft, component)?, fields, reported.as_ref()).await?;
                 let mut prover = Prover::default();

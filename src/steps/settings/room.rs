@@ -17,6 +17,20 @@ const RESERVED: [(&str, &[[&str; 2]]); 2] = [
     ("memory", &[["kubeReserved", "memory"], ["systemReserved", "memory"], ["evictionHard", "memory.available"]]),
 ];
 
+/// The fields of kubelet that say how much of a disk must stay free.
+const DISK_THRESHOLDS: [[&str; 2]; 4] = [
+    ["evictionHard", "nodefs.available"],
+    ["evictionHard", "imagefs.available"],
+    ["evictionSoft", "nodefs.available"],
+    ["evictionSoft", "imagefs.available"],
+];
+
+const MEBIBYTE: f64 = 1024.0 * 1024.0;
+
+fn mebibytes(bytes: f64) -> String {
+    format!("{:.0}Mi", bytes / MEBIBYTE)
+}
+
 /// A quantity such as `500m` or `2Gi`, or a percentage of `whole`. Anything else is 0.
 fn quantity(value: &Value, whole: f64) -> f64 {
     let text = value.as_str().unwrap_or_default();
@@ -51,12 +65,13 @@ fn requests(pod: &Value) -> Option<[f64; 2]> {
 /// `reported` is the current configuration of the kubelet of `node`.
 pub(super) async fn check_pods(
     api: &KubeLook,
-    host: &HostName,
+    draft: &Draft<'_>,
     node: &str,
     fields: &[Field],
     reported: &Value,
 ) -> Result<()> {
-    const LIMITS: [&str; 5] = ["maxPods", "podsPerCore", "kubeReserved", "systemReserved", "evictionHard"];
+    const LIMITS: [&str; 6] =
+        ["maxPods", "podsPerCore", "kubeReserved", "systemReserved", "evictionHard", "evictionSoft"];
     if !fields.iter().any(|one| LIMITS.contains(&one.key.path()[0].as_str())) {
         return Ok(());
     }
@@ -68,7 +83,7 @@ pub(super) async fn check_pods(
         .unwrap_or_default();
     let too_small = |resource: &str| {
         refuse(
-            Some(host),
+            Some(draft.host()),
             tr!("the pods of node {node} would no longer fit: {resource}", node, resource),
             trs!("When kubelet restarts, it terminates the pods that exceed its new limits."),
             trs!("Choose a value that leaves room for them, or drain the node first."),
@@ -86,10 +101,31 @@ pub(super) async fn check_pods(
         let capacity = quantity(&status["capacity"][resource], 0.0);
         let reserved = |config: &Value| paths.iter().map(|path| quantity(field(config, path), capacity)).sum::<f64>();
         let more = reserved(&new) - reserved(reported);
-        if more > 0.0
-            && pods.iter().map(|pod| pod[at]).sum::<f64>() > quantity(&status["allocatable"][resource], 0.0) - more
-        {
-            return too_small(&tr!("they request more {resource} than would remain", resource));
+        let requested = pods.iter().map(|pod| pod[at]).sum::<f64>();
+        let left = quantity(&status["allocatable"][resource], 0.0) - more;
+        if more > 0.0 && requested > 0.0 && requested > left {
+            let [requested, left] = [requested, left.max(0.0)]
+                .map(|amount| if *resource == "cpu" { format!("{:.0}m", amount * 1000.0) } else { mebibytes(amount) });
+            return too_small(&tr!(
+                "they request {requested} of {resource}, and {left} would remain",
+                requested,
+                resource,
+                left
+            ));
+        }
+    }
+    let disk = quantity(&status["capacity"]["ephemeral-storage"], 0.0);
+    let threshold =
+        |config: &Value| DISK_THRESHOLDS.iter().map(|path| quantity(field(config, path), disk)).fold(0.0, f64::max);
+    if threshold(&new) > threshold(reported) {
+        let dir = PathBuf::from("/var/lib/kubelet");
+        let free = draft.cx.on(draft.host()).facts(&[], vec![dir.clone()]).await?.free.get(&dir).copied().unwrap_or(0);
+        let free = f64::from(u32::try_from(free >> 20).unwrap_or(u32::MAX)) * MEBIBYTE;
+        if free <= threshold(&new) {
+            return too_small(&tr!(
+                "its disk has {free} free, which is below the eviction threshold",
+                free = mebibytes(free)
+            ));
         }
     }
     Ok(())

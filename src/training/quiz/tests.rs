@@ -70,6 +70,9 @@ fn there_are_enough_questions_and_both_languages_ask_the_same() {
         "repair.verify",
         "change.verify",
         "san.verify",
+        "config.verify",
+        "config.adopted",
+        "encryption.verify",
     ];
     for kind in crate::procedures::catalog::kinds().iter().map(|about| &about.kind).filter(|k| !silent.contains(k)) {
         assert!(!steps[*kind].questions.is_empty(), "no question at {kind}");

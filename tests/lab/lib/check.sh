@@ -303,6 +303,13 @@ check_production() {
   check 'ready pods of the workload' "$(lab_kubectl get deployment web -o 'jsonpath={.status.readyReplicas}')" 2
 }
 
+# The provider that this master's configuration puts first. A rotation changes it.
+first_provider() {
+  # shellcheck disable=SC2016
+  in_docker exec "$LAB_NAME-$1" sh -c 'grep -Eo -m1 "aescbc|secretbox" "$(tr "\0" "\n" <"/proc/$(pidof -s kube-apiserver)/cmdline" |
+    sed -n "s/.*encryption-provider-config=//p")"' | head -n 1
+}
+
 # The apiserver on this master reads an old Secret, encrypts a new one, and writes that to its audit log.
 check_secret_through() {
   local name=check-$1-$RANDOM server
@@ -310,7 +317,7 @@ check_secret_through() {
   check "$1 reads a Secret" "$(lab_kubectl "$server" get secret database -o 'jsonpath={.data.user}' | base64 -d)" shop
   lab_kubectl "$server" create secret generic "$name" --from-literal key=value >/dev/null || true
   check "$1 encrypts a Secret" "$(lab_etcdctl get --print-value-only "/registry/secrets/default/$name" |
-    grep --text --only-matching '^k8s:enc:[a-z]*')" k8s:enc:aescbc
+    grep --text --only-matching '^k8s:enc:[a-z]*')" "k8s:enc:$(first_provider "$1")"
   check "$1 audit log has it" \
     "$(in_docker exec "$LAB_NAME-$1" grep --count --max-count 1 "$name" /var/log/kubernetes/audit/audit.log)" 1
   lab_kubectl "$server" delete secret "$name" --wait=false >/dev/null || true

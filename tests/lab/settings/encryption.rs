@@ -58,7 +58,7 @@ fn assert_one_key(story: &Story) -> String {
     let path =
         r"$(tr '\0' '\n' </proc/$(pidof -s kube-apiserver)/cmdline | sed -n 's/.*encryption-provider-config=//p')";
     for providers in story.on_masters(&format!("grep -E 'name:|identity|banister' {path} | tr -d ' \"'")) {
-        assert_eq!(providers, format!("-name:{name}"));
+        assert_eq!(providers.trim(), format!("-name:{name}"));
     }
     assert_readable(story, story.lab.masters.len());
     prefix.clone()

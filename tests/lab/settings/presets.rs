@@ -25,6 +25,7 @@ pub fn an_oidc_token_logs_in(story: &Story) {
     let address = lab.masters[0].address;
     let issuer = format!("https://{address}:9443");
     let token = lab.on("master01", &format!("address={address} issuer={issuer}\n{}", include_str!("issuer.sh")));
+    let token = token.trim().to_owned();
     story.save("token", &token);
     story.save("issuer.pem", lab.on("master01", "cat /root/issuer/ca.pem") + "\n");
     let url = format!("apiserver.oidc-issuer-url={issuer}");

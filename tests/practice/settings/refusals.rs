@@ -1,8 +1,11 @@
 //! Settings that are refused before the first change.
 
-use banister::practice::Fault;
+use banister::{
+    practice::{Fault, Scenario},
+    procedures::Encrypt,
+};
 
-use super::{cluster, set, unset};
+use super::{Outage, cluster, set, unset};
 
 #[tokio::test(start_paused = true)]
 async fn a_misspelled_name_is_refused_with_a_suggestion() {
@@ -56,9 +59,17 @@ async fn a_dangerous_setting_is_refused_with_its_reason() {
         ("etcd.data-dir=/srv/etcd", "identifies a master or its data"),
         ("etcd.quota-backend-bytes=1000", "leaves no room"),
         ("kubelet.maxPods=1", "would no longer fit"),
+        ("kubelet.evictionHard.nodefs.available=900Ti", "below the eviction threshold"),
     ] {
         outage.assert_blocked(set(typed), words).await;
     }
     outage.strike(&["master03"], |host| Fault::HostDown { host });
     outage.assert_blocked(set("apiserver.event-ttl=2h"), "master03").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_changes_while_a_master_is_dead() {
+    let mut outage = Outage::of(&Scenario::find("dead-master").unwrap());
+    outage.assert_blocked(set("apiserver.event-ttl=2h"), "still an etcd voter").await;
+    outage.assert_blocked(Encrypt::default(), "still an etcd voter").await;
 }
