@@ -16,7 +16,7 @@ while IFS= read -r target; do
     (enter_target_dir; enter_work_dir; cp -p -- "$copy" new; sync_files new; replace_target)
   fi
   has_changed=1
-  echo "banister has rolled back an unconfirmed change of $target"
+  echo "banister has rolled back an unconfirmed change of $target" | systemd-cat --identifier=banister || :
 done <<END
 $(tac "$timer_dir/pending")
 END
