@@ -81,7 +81,8 @@ impl Keyring {
                 None => Ok(Self::none(host)),
             }
         };
-        try_join_all(cluster.masters.keep.iter().map(|master| read(&master.name))).await
+        let leaving = cluster.masters.remove.iter().filter(|old| observed.works(cluster, old));
+        try_join_all(cluster.masters.keep.iter().chain(leaving).map(|master| read(&master.name))).await
     }
 }
 

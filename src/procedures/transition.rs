@@ -6,6 +6,7 @@ use super::{Examination, Steps, Workplace, examination::Decision, renew::RESTART
 use crate::{
     actions::ActionError,
     cluster::Role,
+    cluster::{Cluster, Node},
     engine::{About, Phase},
     guard::{Cas, Mandate},
     inspect::{Checked, Code, Finding, Severity},
@@ -25,7 +26,10 @@ pub(super) fn context(checked: &mut Checked, workplace: &Workplace, blocks: impl
     let remote = Reader::new(workplace.remote.clone());
     checked.assume_etcd_access(&remote);
     let cluster = checked.cluster.clone();
+    let leaving = cluster.removed_hosts().filter(|old| checked.observed.works(&cluster, old));
+    let leaving: Vec<_> = leaving.map(|old| left_out(&cluster, old)).collect();
     let findings = &mut Arc::make_mut(&mut checked.observed).findings;
+    findings.retain(|finding| finding.code != Code::EtcdVoterCount || !cluster.changes_hosts());
     // The masters that the cluster file adds are not part of this change.
     findings.retain(|finding| {
         finding.host.as_ref().and_then(|host| cluster.node(host)).is_none_or(|node| node.role != Role::New)
@@ -46,6 +50,7 @@ pub(super) fn context(checked: &mut Checked, workplace: &Workplace, blocks: impl
             finding.severity.min(Severity::Warn)
         };
     }
+    checked.block(leaving);
     let etcd =
         checked.etcd.clone().filter(|_| checked.observed.blocking().is_empty() && !cluster.masters.keep.is_empty())?;
     Some(Ctx {
@@ -58,6 +63,21 @@ pub(super) fn context(checked: &mut Checked, workplace: &Workplace, blocks: impl
         added: Vec::new(),
         has_changed: Arc::default(),
     })
+}
+
+/// The blocker for a running host that the cluster file removes.
+fn left_out(cluster: &Cluster, old: &Node) -> Finding {
+    Finding::block(
+        Some(&old.name),
+        tr!("it is marked for removal, but still serves the cluster"),
+        trs!(
+            "This change would leave it out, so its keys, certificates or settings would differ from those of the others."
+        ),
+        tr!(
+            "Remove it first with `banister apply {cluster}`, or delete `remove: true` from its entry in the cluster file.",
+            cluster = cluster.argument()
+        ),
+    )
 }
 
 pub(super) fn blockers_of(error: ActionError) -> Vec<Finding> {

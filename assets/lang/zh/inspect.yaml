@@ -1546,3 +1546,7 @@
 "Healthy nodes or pods would fail with so low a limit.": "限制过低，健康的节点或 Pod 也会出现故障。"
 "Choose at least {least}.": "请至少设为 {least}。"
 "The component would get write access to a directory with the cluster's own files.": "该组件会获得对存放集群自身文件的目录的写权限。"
+"A file on the hosts needs an absolute path.": "主机上的文件必须使用绝对路径。"
+"To upload a file from this machine, write {key}=@{value}": "若要从本机上传文件，写作 {key}=@{value}"
+"this range includes the ports {ports}; a Service that gets one of them takes it away from every node": "该范围包含端口 {ports}；若某个 Service 分配到其中之一，所有节点上的该端口都会被它占用"
+"this audit policy writes the contents of Secrets to the log; put a rule with `level: Metadata` for them first": "该审计策略会把 Secret 的内容写入日志；在最前面为 Secret 添加一条 `level: Metadata` 规则"

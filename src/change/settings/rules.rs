@@ -184,6 +184,10 @@ fn of_value(Setting { key, wish }: &Setting, flags: &Flags, has_probes: bool) ->
                 trs!("Choose a path such as /var/log/kubernetes/audit/audit.log."),
             )
         }
+        (_, name) if name.ends_with("-file") && !value.is_empty() && !value.starts_with('/') => refuse(
+            trs!("A file on the hosts needs an absolute path."),
+            tr!("To upload a file from this machine, write {key}=@{value}", key, value),
+        ),
         (Program::Apiserver, name @ "api-audiences") if is_set => {
             let before = if current(name).is_empty() { current("service-account-issuer") } else { current(name) };
             lost(&before.split(',').filter(|one| !one.is_empty()).collect::<Vec<_>>(), before)

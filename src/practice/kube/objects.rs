@@ -171,6 +171,8 @@ impl NodeObject {
                     { "type": "Hostname", "address": self.name },
                 ],
                 "conditions": [{ "type": "Ready", "status": status, "reason": reason, "message": message }],
+                "capacity": { "cpu": "4", "memory": "8388608Ki", "ephemeral-storage": "52428800Ki", "pods": "110" },
+                "allocatable": { "cpu": "4", "memory": "8286208Ki", "ephemeral-storage": "47185920Ki", "pods": "110" },
                 "images": [{ "names": ["registry.k8s.io/pause:3.10"] }],
                 "nodeInfo": {
                     "kubeletVersion": self.version,

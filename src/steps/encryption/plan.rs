@@ -268,7 +268,7 @@ impl KeyChange {
                 self.stored.0.extend(mount.iter().map(|mount| StoredEdit::mount(Program::Apiserver, mount)));
             }
             if draft.has_changes() && !std::mem::replace(&mut is_tested, true) {
-                prover.remark(Box::pin(test_flags(draft, apiserver, &flag)).await?);
+                prover.remark(Box::pin(test_flags(draft, apiserver, &flag, &[])).await?);
             }
             prover.demand_running(draft, apiserver, &flag).await?;
             self.files.push((draft.node.clone(), path));

@@ -17,12 +17,17 @@ const LARGEST: u64 = 1 << 20;
 
 /// Reads a file of the operator's machine.
 pub(super) async fn read_local(path: &Path) -> Result<SecretBytes> {
+    // A shell does not expand the tilde in `KEY=@~/FILE`.
+    let in_home = path.strip_prefix("~").ok().zip(std::env::home_dir()).map(|(below, home)| home.join(below));
+    let path = in_home.as_deref().unwrap_or(path);
     let failed = |why: String| ActionError::Local { path: path.to_owned(), why };
     let about = tokio::fs::metadata(path).await.map_err(|error| failed(error.to_string()))?;
     if !about.is_file() || about.len() == 0 || about.len() > LARGEST {
         return Err(failed(tr!("it must be a regular file with 1 byte to 1 MiB")));
     }
-    Ok(SecretBytes::new(tokio::fs::read(path).await.map_err(|error| failed(error.to_string()))?))
+    let content = SecretBytes::new(tokio::fs::read(path).await.map_err(|error| failed(error.to_string()))?);
+    let text = str::from_utf8(content.expose()).map_err(|_| failed(tr!("it is not UTF-8 text; save it as UTF-8")))?;
+    Ok(SecretBytes::new(text.trim_start_matches('\u{feff}').into()))
 }
 
 /// The path for the operator's file. If the flag names a file of the host already, that one is replaced.

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     change::{
         Claim, Order, Rollout,
-        settings::{Refusal, Request, Setting, Wish, installer_lines, refusal},
+        settings::{Refusal, Request, Setting, Wish, caution, caution_about_file, installer_lines, refusal},
     },
     cluster::Role,
     formats::manifest_mount::Mount,
@@ -140,6 +140,12 @@ impl<'a> Planner<'a> {
         };
         for setting in settings {
             let default = self.default_flag(&setting.key).filter(|_| setting.wish == Wish::Unset);
+            self.warnings.extend(caution(setting));
+            if let Some(value) = &default {
+                let stays = tr!("{key} is not removed, but has kubeadm's default, {value}", key = setting.key, value);
+                self.warnings.push(stays.clone());
+                self.prover.remark(Some(Remark::Verified(stays)));
+            }
             let effective =
                 Setting { key: setting.key.clone(), wish: default.map_or(setting.wish.clone(), Wish::Value) };
             if let Some(Refusal { why, fix }) = refusal(&effective, &flags, has_probes) {
@@ -218,7 +224,9 @@ impl<'a> Planner<'a> {
             let own = match wish {
                 Wish::Value(value) => Some(value.clone()),
                 Wish::Upload(local) => {
-                    uploads.push((key.name.clone(), paths::read_local(local).await?));
+                    let content = paths::read_local(local).await?;
+                    self.warnings.extend(caution_about_file(key, content.expose()));
+                    uploads.push((key.name.clone(), content));
                     Some(paths::upload_path(key, local, model))
                 }
                 Wish::Unset => None,
@@ -244,7 +252,9 @@ impl<'a> Planner<'a> {
         }
         // After an interruption, the first hosts have the settings already.
         let (at, component) = running.iter().find(|(at, _)| self.drafts[*at].has_changes()).unwrap_or(&running[0]);
-        self.prover.remark(Box::pin(test_flags(&self.drafts[*at], component, &flags)).await?);
+        let stored = self.kubeadm.iter().flat_map(|settings| settings.extra_args(program.name()));
+        let stored: Vec<_> = stored.map(|(name, _)| name).collect();
+        self.prover.remark(Box::pin(test_flags(&self.drafts[*at], component, &flags, &stored)).await?);
         for (at, component) in running {
             self.prover.demand_running(&self.drafts[*at], component, &flags).await?;
             self.demand_effects(*at, component, &flags, *at == first).await?;

@@ -285,8 +285,14 @@ impl Subject<'_> {
     }
 }
 
-/// Tests the new flags and files of a component on one host. Returns a remark if the test says nothing.
-pub async fn test_flags(draft: &Draft<'_>, component: &Component, flags: &[Flag]) -> Result<Option<Remark>> {
+/// Tests the new flags and files of a component on one host. Returns a remark if the test says nothing. `stored` are the
+/// names in kubeadm's settings, which may include flags that this version no longer knows.
+pub async fn test_flags(
+    draft: &Draft<'_>,
+    component: &Component,
+    flags: &[Flag],
+    stored: &[&str],
+) -> Result<Option<Remark>> {
     let Some(process) = &component.process else { return Ok(None) };
     let subject = Subject { cx: draft.cx, node: draft.node, program: component.program, pid: process.pid };
     // Removing a misspelled flag would succeed, and leave the real one in place.
@@ -294,12 +300,12 @@ pub async fn test_flags(draft: &Draft<'_>, component: &Component, flags: &[Flag]
     if !absent.is_empty() {
         let help = subject.help().await?;
         let known = described(&help);
-        for Flag { name, .. } in
-            absent.into_iter().filter(|flag| !known.is_empty() && known.iter().all(|(name, _)| *name != flag.name))
-        {
-            if let Some(similar) = nearest(name, component.flags.keys().map(String::as_str)) {
-                return subject.refuse_name(name, Some(similar));
-            }
+        let names = || known.iter().map(|(name, _)| *name);
+        let is_unknown =
+            |name: &str| !known.is_empty() && !names().chain(stored.iter().copied()).any(|one| one == name);
+        if let Some(Flag { name, .. }) = absent.into_iter().find(|flag| is_unknown(&flag.name)) {
+            let similar = nearest(name, component.flags.keys().map(String::as_str)).or_else(|| nearest(name, names()));
+            return subject.refuse_name(name, similar);
         }
     }
     if !draft.has_changes() {
@@ -319,6 +325,8 @@ pub async fn test_flags(draft: &Draft<'_>, component: &Component, flags: &[Flag]
     }
     let usage = known.iter().find(|(name, _)| named.is_some_and(|flag| flag.name == *name));
     let hint = usage.map(|(name, words)| tr!("Correct the value. Its help says: --{name} {words}", name, words));
-    let in_files = (0..new.files.len()).fold(why, |why, at| why.replace(&TestStart::path_of(at), trs!("the new file")));
+    let files = new.arguments.iter().filter_map(|word| word.split_once('='));
+    let files = files.filter(|(_, value)| (0..new.files.len()).any(|at| *value == TestStart::path_of(at)));
+    let in_files = files.fold(why, |why, (flag, path)| why.replace(path, &tr!("the file for {flag}", flag)));
     subject.refuse_value(&in_files, hint)
 }

@@ -141,6 +141,8 @@ pub struct Model {
     pub(in crate::ui) selected: Option<usize>,
     pub(in crate::ui) focus: Focus,
     pub(in crate::ui) field: Option<(Field, String)>,
+    /// The last form that was submitted without leading to a run. It opens with this text again.
+    pub(in crate::ui) draft: Option<(Field, String)>,
     /// Words of the search in lower case, and the line of the current match.
     pub(in crate::ui) search: (Vec<String>, Option<usize>),
 

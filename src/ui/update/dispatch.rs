@@ -115,6 +115,7 @@ fn call_operator(model: &mut Model) {
 /// Opens the first page of a stage, at its top.
 pub(super) fn enter(model: &mut Model, stage: Stage) {
     (model.stage, model.problem, model.field, model.said) = (stage, None, None, None);
+    model.draft.take_if(|_| stage == Stage::Run);
     turn(model, Page::Main);
     model.scroll.clear();
     model.focus.cursors.clear();

@@ -192,7 +192,9 @@ fn choose(model: &mut Model, item: Option<Item>) {
     match item.does {
         Does::Open(place) => model.effects.push(Effect::Open(place)),
         Does::List(list) => model.list = Some(list),
-        Does::Type(field, proposal) => model.field = Some((field, proposal)),
+        Does::Type(field, proposal) => {
+            model.field = model.draft.clone().filter(|(last, _)| *last == field).or(Some((field, proposal)));
+        }
         Does::Plan(intent) => plan(model, intent),
         Does::Train(choice) => training::choose(model, choice),
         Does::Key(action) => run_action(model, action),
@@ -254,7 +256,10 @@ fn submit(model: &mut Model) {
         Field::Address if typed.trim().is_empty() => return,
         Field::Address => return model.effects.push(Effect::Open(Place::Address(typed.trim().into()))),
         Field::Form(form) => match form.submit(&typed) {
-            Ok(Next::Plan(intent)) => return plan(model, intent),
+            Ok(Next::Plan(intent)) => {
+                model.draft = Some((field, typed));
+                return plan(model, intent);
+            }
             Ok(Next::Ask { form, proposal }) => {
                 model.field = Some((Field::Form(form), proposal));
                 return;

@@ -14,11 +14,11 @@ use banister::{
     cluster::Role,
     engine::Outcome,
     formats::pem::{self, Block},
-    practice::{Scenario, files::Kind},
+    practice::files::Kind,
     procedures::{BackUp, Defrag, Extend, Goal, Renew, Undo},
 };
 
-use super::{restore::outage::Outage, transitions::rotate};
+use super::{restore::outage::Outage, settings::cluster, transitions::rotate};
 
 const BACKUPS: &str = "/root/backup";
 const VAULT: &str = "/var/lib/banister/rotation-keys.json";
@@ -67,16 +67,7 @@ fn places(outage: &Outage) -> BTreeSet<(String, PathBuf)> {
     all_keys(outage).into_iter().filter(|held| !held.is_extra()).map(|held| (held.host, held.path)).collect()
 }
 
-fn cluster(name: &str) -> Outage {
-    println!("scenario {name}");
-    let mut scenario = Scenario { keys: 3, ..Scenario::find(name).unwrap().unchanged() };
-    scenario.cluster["workers"].as_sequence_mut().unwrap().truncate(1);
-    let mut outage = Outage::of(&scenario);
-    outage.has_referee = false;
-    outage
-}
-
-fn remove_master(outage: &mut Outage, name: &str) {
+pub fn remove_master(outage: &mut Outage, name: &str) {
     let masters = &mut Arc::make_mut(&mut outage.file).masters;
     let mut old = masters.keep.remove(masters.keep.iter().position(|node| node.name.as_str() == name).unwrap());
     old.role = Role::Removed;

@@ -48,3 +48,10 @@ async fn the_operator_decides_where_the_masters_disagree() {
 async fn a_cluster_without_kubeadm_has_nothing_to_adopt() {
     cluster("kubeasz").assert_blocked(Adopt(Disputes::Refuse), "kubeadm does not manage this cluster").await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_values_of_a_worker_cannot_settle_a_dispute_of_the_masters() {
+    let mut outage = cluster("manual-edits");
+    let worker = outage.file.workers.iter().next().unwrap().name.clone();
+    outage.assert_blocked(Adopt(Disputes::From(worker)), "so it has no value for").await;
+}

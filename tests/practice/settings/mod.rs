@@ -19,7 +19,7 @@ use banister::{
 
 use super::restore::outage::Outage;
 
-fn cluster(name: &str) -> Outage {
+pub fn cluster(name: &str) -> Outage {
     println!("scenario {name}");
     let mut scenario = Scenario { keys: 3, ..Scenario::find(name).unwrap().unchanged() };
     scenario.cluster["workers"].as_sequence_mut().unwrap().truncate(1);

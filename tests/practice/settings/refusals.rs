@@ -2,7 +2,7 @@
 
 use banister::{
     practice::{Fault, Scenario},
-    procedures::Encrypt,
+    procedures::{Encrypt, Rotate},
 };
 
 use super::{Outage, cluster, set, unset};
@@ -20,6 +20,7 @@ async fn a_misspelled_name_is_refused_with_a_suggestion() {
         outage.assert_blocked(set(typed), &format!("Did you mean {meant}?")).await;
     }
     outage.assert_blocked(unset("apiserver.allow-priviledged"), "Did you mean apiserver.allow-privileged?").await;
+    outage.assert_blocked(unset("apiserver.event-ttl apiserver.zzz"), "apiserver.zzz is not a setting").await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -46,6 +47,9 @@ async fn an_invalid_or_missing_file_is_refused() {
         std::fs::write(&policy, text).unwrap();
         outage.assert_blocked(set(&format!("apiserver.audit-policy-file=@{}", policy.display())), words).await;
     }
+    std::fs::write(&policy, b"\xff\xfek\0").unwrap();
+    outage.assert_blocked(set(&format!("apiserver.audit-policy-file=@{}", policy.display())), "not UTF-8").await;
+    outage.assert_blocked(set("apiserver.audit-policy-file=policy.yaml"), "=@policy.yaml").await;
     outage.assert_blocked(set("apiserver.audit-policy-file=/etc/audit/none.yaml"), "does not exist").await;
 }
 
@@ -72,4 +76,13 @@ async fn nothing_changes_while_a_master_is_dead() {
     let mut outage = Outage::of(&Scenario::find("dead-master").unwrap());
     outage.assert_blocked(set("apiserver.event-ttl=2h"), "still an etcd voter").await;
     outage.assert_blocked(Encrypt::default(), "still an etcd voter").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_key_or_setting_changes_without_a_running_master_that_is_marked_for_removal() {
+    let mut outage = cluster("kubeadm");
+    crate::practice::keys::remove_master(&mut outage, "master03");
+    outage.assert_blocked(set("apiserver.event-ttl=2h"), "marked for removal").await;
+    outage.assert_blocked(Encrypt::default(), "marked for removal").await;
+    outage.assert_blocked(Rotate::default(), "marked for removal").await;
 }
