@@ -66,7 +66,7 @@ fn is_secret_variable(name: &str, value: &str) -> bool {
     (can_be || names_secret(&name))
         && !value.is_empty()
         && !value.starts_with('/')
-        && !["true", "false", "0", "1"].contains(&value)
+        && !["true", "false", "t", "f", "0", "1"].iter().any(|switch| value.eq_ignore_ascii_case(switch))
 }
 
 fn hidden(secret: &str) -> String {
@@ -145,6 +145,13 @@ fn without_encoded(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_switch_is_no_secret_in_any_spelling() {
+        for line in ["- --anonymous-auth=True\n", "ETCD_CLIENT_CERT_AUTH=TRUE\n", "--client-cert-auth f\n"] {
+            assert_eq!(masked(line), line);
+        }
+    }
 
     #[test]
     fn no_value_of_a_secret_is_shown() {

@@ -1550,3 +1550,6 @@
 "To upload a file from this machine, write {key}=@{value}": "若要从本机上传文件，写作 {key}=@{value}"
 "this range includes the ports {ports}; a Service that gets one of them takes it away from every node": "该范围包含端口 {ports}；若某个 Service 分配到其中之一，所有节点上的该端口都会被它占用"
 "this audit policy writes the contents of Secrets to the log; put a rule with `level: Metadata` for them first": "该审计策略会把 Secret 的内容写入日志；在最前面为 Secret 添加一条 `level: Metadata` 规则"
+"the CA of the OIDC issuer in {path} is valid until {day}": "{path} 中 OIDC 签发方的 CA 有效期至 {day}"
+"After that, OIDC logins fail. The cluster itself keeps working.": "过期后 OIDC 登录会失败。集群本身继续正常运行。"
+"Get the issuer's current CA, and run `banister config set {target} apiserver.oidc-ca-file=@FILE`.": "获取签发方当前的 CA，然后执行 `banister config set {target} apiserver.oidc-ca-file=@FILE`。"

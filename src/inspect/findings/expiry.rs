@@ -5,8 +5,9 @@ use std::path::Path;
 use super::{Code, View, names};
 use crate::{
     cluster::{Levels, Node, Role, Thresholds},
-    inspect::{CertOnDisk, Remedy, SOON_DAYS, Severity, host::needs_manual_renewal, is_rotated},
+    inspect::{CertOnDisk, HostSeen, Remedy, SOON_DAYS, Severity, host::needs_manual_renewal, is_rotated},
     pki::{CertInfo, day},
+    remote::Program,
 };
 
 /// Runs after the checks of etcd's certificates, which also collect those that are due.
@@ -41,6 +42,10 @@ fn check_others(view: &View<'_>) {
                 report_lost(view, node, &on_disk.path);
                 continue;
             }
+            if is_of_issuer(seen, &on_disk.path) {
+                report_issuer(view, node, on_disk);
+                continue;
+            }
             count += 1;
             let is_checked = view.etcd_uses(node, &on_disk.path);
             let is_used = seen.uses(&on_disk.path) && !on_disk.is_spare;
@@ -73,6 +78,37 @@ fn check_others(view: &View<'_>) {
             trs!("No action needed now. Run `banister renew` before it expires."),
         );
     }
+}
+
+/// Whether only the OIDC login uses this file. Its CA belongs to the identity provider.
+fn is_of_issuer(seen: &HostSeen, path: &Path) -> bool {
+    let Some(apiserver) = seen.components.get(Program::Apiserver) else { return false };
+    let mut naming = apiserver.flags.keys().filter(|flag| apiserver.file(flag).as_deref() == Some(path));
+    naming.next().is_some_and(|flag| flag == "oidc-ca-file") && naming.next().is_none()
+}
+
+fn report_issuer(view: &View<'_>, node: &Node, file: &CertOnDisk) {
+    let Some(cert) = file
+        .cert
+        .as_ref()
+        .ok()
+        .filter(|cert| cert.days_left(view.now) < view.cluster.thresholds.cert_days.warning.into())
+    else {
+        return;
+    };
+    view.on(node).warn(
+        Code::CertOfUser,
+        tr!(
+            "the CA of the OIDC issuer in {path} is valid until {day}",
+            path = file.path.display(),
+            day = day(cert.not_after)
+        ),
+        trs!("After that, OIDC logins fail. The cluster itself keeps working."),
+        tr!(
+            "Get the issuer's current CA, and run `banister config set {target} apiserver.oidc-ca-file=@FILE`.",
+            target = view.cluster.argument()
+        ),
+    );
 }
 
 fn report_users(view: &View<'_>) {

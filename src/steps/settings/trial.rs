@@ -23,6 +23,12 @@ const NO_ETCD: &str = "/banister-no-etcd";
 const RELATED: [&str; 4] =
     ["heartbeat-interval", "election-timeout", "auto-compaction-mode", "auto-compaction-retention"];
 
+/// The fields of kubelet that operators change most often. They are suggested even if kubelet does not report its own.
+const OF_KUBELET: &str = "maxPods podPidsLimit clusterDNS clusterDomain resolvConf evictionHard evictionSoft kubeReserved \
+    systemReserved imageGCHighThresholdPercent imageGCLowThresholdPercent containerLogMaxSize containerLogMaxFiles \
+    serializeImagePulls registryPullQPS kubeAPIQPS kubeAPIBurst featureGates failSwapOn readOnlyPort rotateCertificates \
+    serverTLSBootstrap nodeStatusUpdateFrequency cpuManagerPolicy allowedUnsafeSysctls tlsCipherSuites";
+
 /// The process whose binary is tested.
 pub(super) struct Subject<'a> {
     pub cx: &'a Ctx,
@@ -181,6 +187,9 @@ impl Subject<'_> {
         let mut names = Vec::new();
         names_in("", known, &mut names);
         names_in("", &crate::formats::yaml::parse(old).unwrap_or_default(), &mut names);
+        if self.program == Program::Kubelet {
+            names.extend(OF_KUBELET.split(' ').map(str::to_owned));
+        }
         let similar = |name| nearest(name, names.iter().map(String::as_str));
         let is_misspelled = |one: &&Field| {
             one.value.is_none()

@@ -4,6 +4,7 @@ use super::{Draft, Flag, refuse};
 use crate::{
     formats::{EditError, flags::Flags, unit, unit_flags},
     inspect::{Component, Modified, Runs, drop_ins, flags_of, read_unit, transition::Document},
+    remote::Program,
     steps::{context::cannot_edit, prelude::*},
 };
 
@@ -73,11 +74,13 @@ pub(super) async fn set_flags(draft: &mut Draft<'_>, component: &Component, flag
         Unit { component, name, texts: documents.iter().map(|one| one.text().to_owned()).collect(), environment };
 
     let is_own = |name: &String| flags.iter().any(|flag| flag.name == *name);
+    // A member with data ignores these flags, and kubespray changes them after the first start.
+    let is_inert = |name: &String| component.program == Program::Etcd && name.starts_with("initial-cluster");
     let next = unit.flags();
     let unloaded = next
         .keys()
         .chain(component.flags.keys())
-        .find(|name| !is_own(name) && next.get(*name) != component.flags.get(*name));
+        .find(|name| !is_own(name) && !is_inert(name) && next.get(*name) != component.flags.get(*name));
     let is_newer = |one: &&Document| draft.seen.modified_since_start(&one.file, component) == Modified::Yes;
     if let Some((flag, newer)) = unloaded.zip(documents.iter().find(is_newer)) {
         return refuse(

@@ -47,6 +47,21 @@ async fn oidc_is_verified_with_a_token_on_each_master() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_expiring_ca_of_the_oidc_issuer_is_not_taken_for_one_of_the_cluster() {
+    use banister::practice::pki;
+
+    let mut outage = cluster("kubeadm");
+    let file = outage.desk.home.path().join("issuer.pem");
+    let ca = pki::authority(pki::params(&[(rcgen::DnType::CommonName, "issuer")], 1, 20)).unwrap();
+    std::fs::write(&file, ca.pem()).unwrap();
+    let login = format!("apiserver.oidc-issuer-url={ISSUER} apiserver.oidc-client-id=kubernetes");
+    outage.finish(preset(Preset::Oidc, &format!("{login} apiserver.oidc-ca-file=@{}", file.display()))).await;
+    let checked = Box::pin(outage.session().check()).await;
+    assert!(checked.observed.blocking().is_empty(), "{:?}", checked.observed.blocking());
+    assert!(checked.observed.findings.iter().any(|one| one.fix.contains("apiserver.oidc-ca-file=@FILE")));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_larger_quota_ends_the_alarm_of_a_full_etcd() {
     for is_full in [false, true] {
         let mut outage = cluster("kubeadm");
