@@ -99,12 +99,23 @@ damage_manifest() {
     break-manifest) sed -i '3s/^/ {[/' "$2" && systemctl restart kubelet ;;
     wrong-flag) sed -i -E '0,/--(leader-elect|allow-privileged|snapshot-count)=/s//--no-such-flag=/' "$2" ;;
     wrong-image) sed -i -E '/image"?:/s/(:v?[0-9.]+)/\1.9/' "$2" ;;
-    unmounted-policy) sed -i '/- --authorization-mode/{p; s|--.*|--audit-policy-file=/etc/kubernetes/audit.yaml|p; s|--.*|--audit-log-path=-|}' "$2" ;;
+    unmounted-policy) sed -i '/--authorization-mode/{p; s|--[^"]*|--audit-policy-file=/etc/audit.yaml|p; s|--[^"]*|--audit-log-path=-|}' "$2" ;;
+    no-anonymous) sed -i -E '/anonymous-auth/d; /--allow-privileged/{p; s/--allow-privileged=[a-zA-Z]*/--anonymous-auth=false/}' "$2" ;;
     wrong-etcd) sed -i '/etcd-servers/s/:2379/:2378/g' "$2" ;;
   esac
   until_gone "$pid"
   # kubelet needs some seconds to try the new manifest.
   if [[ $1 == wrong-* ]]; then sleep 20; else sleep 2; fi
+}
+
+# Gives kubelet's kubeconfig a different CA, and a certificate from it.
+replace_kubelet_ca() {
+  openssl req -new -key "$STATE/other.key" -subj "/O=system:nodes/CN=system:node:$(hostname)" |
+    openssl x509 -req -CA "$STATE/other.crt" -CAkey "$STATE/other.key" -days 300 -extfile <(echo extendedKeyUsage=clientAuth) -out "$STATE/new"
+  sed -i -E -e "s|certificate-authority(-data)?:.*|certificate-authority-data: $(base64 -w0 "$STATE/other.crt")|" \
+    -e "s|client-certificate(-data)?:.*|client-certificate-data: $(base64 -w0 "$STATE/new")|" \
+    -e "s|client-key(-data)?:.*|client-key-data: $(base64 -w0 "$STATE/other.key")|" "$1"
+  systemctl restart kubelet && sleep 6
 }
 
 # Changes a file on any node, and keeps the original for restore_settings. Prints the pattern for its finding.
@@ -126,8 +137,8 @@ change_setting() {
     lose-name) grep -v api.example.com "$STATE/settings$2" >"$2" && echo api.example.com && return ;;
     copy-manifest) sed '/- --authorization-mode\|- --leader-elect=/{p; s/--.*/--v=1/}' "$2" >"$2.bak" && echo "${2##*/}.bak" && return ;;
     unmounted-policy)
-      printf '%s\n' 'apiVersion: audit.k8s.io/v1' 'kind: Policy' 'rules: [{level: None}]' >/etc/kubernetes/audit.yaml
-      damage_manifest "$@" && echo /etc/kubernetes/audit.yaml && return
+      printf '%s\n' 'apiVersion: audit.k8s.io/v1' 'kind: Policy' 'rules: [{level: None}]' >/etc/audit.yaml
+      damage_manifest "$@" && echo /etc/audit.yaml && return
       ;;
   esac
   systemctl restart kubelet && sleep 6
@@ -160,6 +171,12 @@ cause() {
     *-manifest) damage_manifest "$@" && echo "$2" ;;
     wrong-flag) damage_manifest "$@" && echo no-such-flag ;;
     wrong-image) damage_manifest "$@" && echo '(?i)image' ;;
+    no-anonymous) damage_manifest "$@" && sleep 45 && echo anonymous-auth ;;
+    wrong-unit)
+      sed -i 's/--allow-privileged=/--no-such-flag=/' "$2" && systemctl daemon-reload
+      systemctl restart --no-block "${2##*/}" && sleep 15 && echo no-such-flag
+      ;;
+    foreign-kubelet) replace_kubelet_ca "$(flag_of kubelet kubeconfig)" >&2 && echo '\bCA\b' ;;
     wrong-etcd) damage_manifest "$@" && echo 2378 ;;
     stop) systemctl stop "$2" && echo "$2.service is (inactive|failed)" ;;
     mask)

@@ -60,20 +60,23 @@ fn assert_recovers(bench: &Bench) {
 #[test]
 #[ignore = "release tier"]
 fn a_firewall_that_admits_only_ssh_is_named_within_ten_seconds() {
-    let bench = Bench::of_three_masters();
-    on_masters(&bench, "iptables -S INPUT >/run/input-rules");
+    only_ssh_is_admitted(&Bench::of_three_masters());
+}
+
+pub(super) fn only_ssh_is_admitted(bench: &Bench) {
+    on_masters(bench, "iptables -S INPUT >/run/input-rules");
     let _cleanup =
-        Cleanup(&bench, "iptables -P INPUT ACCEPT; iptables -F INPUT; xargs -L 1 iptables </run/input-rules".into());
-    on_masters(&bench, "iptables -A INPUT -p tcp --dport 2222 -j ACCEPT; iptables -P INPUT DROP");
-    let (finding, took) = first_finding(&bench, "connection.filtered");
+        Cleanup(bench, "iptables -P INPUT ACCEPT; iptables -F INPUT; xargs -L 1 iptables </run/input-rules".into());
+    on_masters(bench, "iptables -A INPUT -p tcp -m multiport --dports 22,2222 -j ACCEPT; iptables -P INPUT DROP");
+    let (finding, took) = first_finding(bench, "connection.filtered");
     let what = finding["what"].as_str().expect("a text");
     assert!(
         ["master03", "iptables", "2379, 2380, 6443", "-P INPUT DROP"].iter().all(|word| what.contains(word)),
         "{what}"
     );
-    assert_repair_is_blocked(&bench, "connection.filtered");
-    on_masters(&bench, &commands(&finding)[0]);
-    assert_recovers(&bench);
+    assert_repair_is_blocked(bench, "connection.filtered");
+    on_masters(bench, &commands(&finding)[0]);
+    assert_recovers(bench);
     assert!(took < Duration::from_secs(10), "{took:?}");
 }
 
@@ -94,16 +97,19 @@ fn a_rule_against_one_peer_is_found_while_the_cluster_works() {
 #[test]
 #[ignore = "release tier"]
 fn a_quota_on_etcd_is_named_and_nothing_is_restarted() {
-    let bench = Bench::of_three_masters();
+    etcd_has_a_quota(&Bench::of_three_masters());
+}
+
+pub(super) fn etcd_has_a_quota(bench: &Bench) {
     let _cleanup =
-        Cleanup(&bench, format!("{ETCD_CGROUP} && echo -1 >cpu.cfs_quota_us && echo 100000 >cpu.cfs_period_us"));
-    on_masters(&bench, &format!("{ETCD_CGROUP} && echo 1000000 >cpu.cfs_period_us && echo 1000 >cpu.cfs_quota_us"));
-    let (finding, _) = first_finding(&bench, "component.starved");
+        Cleanup(bench, format!("{ETCD_CGROUP} && echo -1 >cpu.cfs_quota_us && echo 100000 >cpu.cfs_period_us"));
+    on_masters(bench, &format!("{ETCD_CGROUP} && echo 1000000 >cpu.cfs_period_us && echo 1000 >cpu.cfs_quota_us"));
+    let (finding, _) = first_finding(bench, "component.starved");
     assert!(finding["what"].as_str().is_some_and(|what| what.contains("limits etcd to 0.1% of one CPU")), "{finding}");
-    assert_repair_is_blocked(&bench, "component.starved");
+    assert_repair_is_blocked(bench, "component.starved");
     assert_eq!(commands(&finding).len(), 3, "{finding}");
     for (master, command) in bench.lab.masters.iter().zip(commands(&finding)) {
         bench.lab.on(&master.name, &command);
     }
-    assert_recovers(&bench);
+    assert_recovers(bench);
 }

@@ -35,6 +35,7 @@ judge() {
     ! grep -q '/\(pki\|etcd\)//deleted' "/proc/$(pidof -s "$program")/mountinfo" || echo "$program has mounted a deleted directory"
     [[ $(systemctl is-enabled "$program" 2>&1) != disabled ]] || echo "$program is disabled"
   done
+  while read -r path; do [[ -x $path ]] || echo "$path is missing"; done <"$STATE/plugins"
   cmp -s /etc/hostname "$STATE/copy/etc/hostname" || echo 'the host has a different name'
   [[ $(</proc/sys/net/ipv4/ip_forward) == 1 ]] || echo 'packets are not forwarded'
   if [[ -s $STATE/objects ]]; then

@@ -7,6 +7,7 @@ mod bench;
 mod canary;
 mod changes;
 mod hindrances;
+mod layouts;
 mod network;
 mod objects;
 mod proof;

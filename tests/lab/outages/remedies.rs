@@ -115,7 +115,7 @@ fn a_mount_a_resolver_and_a_cni_plugin() {
     ]);
     faults.on("master03", "crictl rmp -f $(crictl pods -q --name 'kube-(scheduler|controller)')");
     let found = faults.finds(&[
-        ["file.not-mounted", "/etc/kubernetes/audit.yaml"],
+        ["file.not-mounted", "/etc/audit.yaml"],
         ["setting.wrong", "resolvConf in /var/lib/kubelet/config.yaml names /run/gone.conf"],
         ["cni.plugin-missing", "plugin bridge"],
     ]);

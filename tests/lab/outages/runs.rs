@@ -21,7 +21,7 @@ fn cluster(kind: &str, masters: &str) -> Bench {
 }
 
 /// The masters take turns, unless an outage begins with `HOST@`.
-fn run(bench: &Bench, outages: &[String]) -> Vec<Trial> {
+pub(super) fn run(bench: &Bench, outages: &[String]) -> Vec<Trial> {
     let usual = bench.check_with(BINARY);
     say(format!("findings of the healthy cluster: {:?}", usual.iter().map(|one| &one["code"]).collect::<Vec<_>>()));
     let mut trials = Vec::new();

@@ -41,13 +41,16 @@ fn run(bench: &Bench, verb: &str, flags: &[&str]) -> Ran {
 #[test]
 #[ignore = "release tier"]
 fn three_separate_restores_are_named_and_rejoined_to_the_chosen_side() {
-    let bench = Bench::of_three_masters();
+    each_master_is_restored_alone(&Bench::of_three_masters());
+}
+
+pub(super) fn each_master_is_restored_alone(bench: &Bench) {
     let chosen = &bench.lab.masters[1].name;
     let source = format!("{chosen}:etcd");
-    on_all_masters(&bench, |_| "restore_with_defaults".into());
-    let _rescue = Rescue(|| say(run(&bench, "restore", &["--snapshot", &source, "--overwrite-etcd"]).last()));
-    on_all_masters(&bench, |_| "stop_pods".into());
-    on_all_masters(&bench, |host| format!("start_with_restored_data && write_marker {host}"));
+    on_all_masters(bench, |_| "restore_with_defaults".into());
+    let _rescue = Rescue(|| say(run(bench, "restore", &["--snapshot", &source, "--overwrite-etcd"]).last()));
+    on_all_masters(bench, |_| "stop_etcd".into());
+    on_all_masters(bench, |host| format!("start_with_restored_data && write_marker {host}"));
 
     let findings = bench.check_with(BINARY);
     say(bench.desk.run(&["check"], &bench.lab.cluster_file()).with_code(4).said);
@@ -59,21 +62,21 @@ fn three_separate_restores_are_named_and_rejoined_to_the_chosen_side() {
     }
     let first_only = bench.lab.cluster_file_of(1, "");
     bench.desk.run(&["check"], &first_only).with_code(4).saying("3 separate clusters");
-    run(&bench, "repair", &[]).with_code(4).saying("etcd.split");
+    run(bench, "repair", &[]).with_code(4).saying("etcd.split");
     bench.desk.run(&["backup"], &bench.lab.cluster_file()).with_code(4).saying("3 separate clusters");
 
-    run(&bench, "restore", &["--snapshot", &source]).with_code(0).saying("ends the split");
+    run(bench, "restore", &["--snapshot", &source]).with_code(0).saying("ends the split");
     for master in &bench.lab.masters {
         let host = &master.name;
-        let markers = call(&bench, host, "k get configmap -o name | grep split-");
+        let markers = call(bench, host, "k get configmap -o name | grep split-");
         assert_eq!(markers.trim(), format!("configmap/split-{chosen}"), "{host}");
-        call(&bench, host, &format!("grep -qa only-on-{host} /var/lib/etcd/member.before-*/snap/db"));
-        let members = call(&bench, host, "own_etcdctl member list");
+        call(bench, host, &format!("grep -qa only-on-{host} $DATA/member.before-*/snap/db"));
+        let members = call(bench, host, "own_etcdctl member list");
         assert!(members.lines().count() == 3 && !members.contains("localhost"), "{members}");
         assert_eq!(bench.judge(host, PATIENCE), "");
     }
-    call(&bench, chosen, &format!("k delete configmap split-{chosen}"));
-    on_all_masters(&bench, |_| "rm -r /var/lib/etcd/member.before-*".into());
+    call(bench, chosen, &format!("k delete configmap split-{chosen}"));
+    on_all_masters(bench, |_| "rm -r $DATA/member.before-*".into());
     wait_for("a check without blockers", PATIENCE, || {
         let ran = bench.desk.run(&["check"], &bench.lab.cluster_file());
         if ran.code == Some(0) { Ok(()) } else { Err(ran.said) }

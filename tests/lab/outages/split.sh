@@ -3,19 +3,40 @@
 MANIFESTS=/etc/kubernetes/manifests
 KUBELET_FILES=(/etc/kubernetes/kubelet.conf /etc/kubernetes/pki/ca.crt /var/lib/kubelet/pki/kubelet-client-current.pem)
 
+DATA=$(cat "$STATE/data" 2>/dev/null || true)
+
+is_unit() { systemctl cat "$1" &>/dev/null; }
+
+# Runs a tool of etcd where the member runs.
+beside_etcd() {
+  if is_unit etcd; then ETCDCTL_API=3 "$@"; else crictl exec "$(crictl ps -q --name etcd)" "$@"; fi
+}
+
 own_etcdctl() {
-  local pki=/etc/kubernetes/pki/etcd
-  crictl exec "$(crictl ps -q --name etcd)" etcdctl --cacert $pki/ca.crt --cert $pki/server.crt --key $pki/server.key "$@"
+  local pki=/etc/kubernetes/pki/etcd files=() flag
+  if is_unit etcd; then
+    for flag in cafile certfile keyfile; do files+=("$(flag_of kube-apiserver "etcd-$flag")"); done
+  else
+    files=("$pki/ca.crt" "$pki/server.crt" "$pki/server.key")
+  fi
+  beside_etcd etcdctl --endpoints "https://$(<"$STATE/address"):2379" --cacert "${files[0]}" --cert "${files[1]}" --key "${files[2]}" "$@"
 }
 
-# Restores a snapshot of the local member beside its data, with etcdutl's defaults.
+# Restores a snapshot of the local member beside its data, with the tool's defaults.
 restore_with_defaults() {
-  own_etcdctl snapshot save /var/lib/etcd/split.db &&
-    crictl exec "$(crictl ps -q --name etcd)" etcdutl snapshot restore /var/lib/etcd/split.db --data-dir /var/lib/etcd/split &&
-    rm /var/lib/etcd/split.db
+  local tool=etcdutl
+  beside_etcd etcdutl version &>/dev/null || tool=etcdctl
+  own_etcdctl snapshot save "$DATA/split.db" &&
+    beside_etcd $tool snapshot restore "$DATA/split.db" --data-dir "$DATA/split" &&
+    chown -R --reference "$DATA/member" "$DATA/split" &&
+    rm "$DATA/split.db"
 }
 
-stop_pods() {
+stop_etcd() {
+  if is_unit etcd; then
+    systemctl stop etcd
+    return
+  fi
   mv $MANIFESTS/{etcd,kube-apiserver}.yaml "$STATE"
   while pidof -q etcd || pidof -q kube-apiserver; do
     ((SECONDS < 60)) || return
@@ -26,11 +47,16 @@ stop_pods() {
 }
 
 start_with_restored_data() {
-  rm -rf /var/lib/etcd/member
-  mv /var/lib/etcd/split/member /var/lib/etcd/member
-  rmdir /var/lib/etcd/split
-  mv "$STATE"/{etcd,kube-apiserver}.yaml $MANIFESTS
-  systemctl restart kubelet
+  rm -rf "$DATA/member"
+  mv "$DATA/split/member" "$DATA/member"
+  rmdir "$DATA/split"
+  if is_unit etcd; then
+    systemctl start etcd
+    pkill -KILL -x kube-apiserver || true
+  else
+    mv "$STATE"/{etcd,kube-apiserver}.yaml $MANIFESTS
+    systemctl restart kubelet
+  fi
 }
 
 # write_marker NAME

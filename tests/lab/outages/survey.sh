@@ -6,6 +6,9 @@ PROGRAMS=(etcd kube-apiserver kube-controller-manager kube-scheduler kubelet)
 
 k() { kubectl --kubeconfig $STATE/admin.conf --server "https://$(<$STATE/address):6443" --request-timeout 5s "$@"; }
 
+# flag_of PROGRAM FLAG: prints the value that the running process has.
+flag_of() { tr '\0' '\n' <"/proc/$(pidof -s "$1")/cmdline" | sed -n "s/^--$2=//p"; }
+
 public_key() {
   openssl x509 -in "$1" -noout -pubkey || openssl pkey -in "$1" -pubout || openssl pkey -pubin -in "$1" -pubout
 } 2>/dev/null
@@ -32,7 +35,7 @@ survey() {
   local program path
   mkdir -p $STATE/copy
   echo "$1" >$STATE/address
-  kubectl --kubeconfig /etc/kubernetes/admin.conf config view --raw --flatten >$STATE/admin.conf
+  KUBECONFIG=/etc/kubernetes/admin.conf:/root/.kube/config kubectl config view --raw --flatten >$STATE/admin.conf
   for program in "${PROGRAMS[@]}"; do
     cat "/proc/$(pidof -s "$program")"/{cmdline,environ}
   done | named_files >$STATE/direct
@@ -41,6 +44,7 @@ survey() {
     cp -pL --parents "$path" $STATE/copy
   done >$STATE/files
   cp -a --parents /etc/kubernetes /etc/hosts /etc/hostname $STATE/copy
+  find /opt/cni/bin -type f >$STATE/plugins || true
   find /var/lib/etcd* -maxdepth 2 -name member -printf '%h\n' | head -n 1 >$STATE/data
   openssl req -x509 -newkey rsa:2048 -nodes -keyout $STATE/other.key -out $STATE/other.crt -subj /CN=kubernetes -days 3650
   k -n kube-system get --ignore-not-found -o name {configmap,serviceaccount,daemonset}/kube-proxy \
