@@ -86,3 +86,16 @@ async fn no_value_is_guessed_if_all_masters_have_the_same_fault() {
     assert!(found.what.starts_with("master01, master02, master03: resolvConf") && !found.is_repairable(), "{found:#?}");
     outage.run_all(Repair::default()).await.ends(Outcome::Refused);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_configuration_of_kubelet_gets_the_address_of_its_own_host() {
+    let mut outage = cluster();
+    let config = read(&outage, "master02", KUBELET).unwrap();
+    let own = |last: usize| format!("{config}address: 10.10.33.{last}\n");
+    for (place, host) in MASTERS.into_iter().enumerate() {
+        write(&outage, host, KUBELET, &own(37 + place));
+    }
+    outage.desk.host("master02", |host| host.files.remove(KUBELET.as_ref()).unwrap());
+    outage.run_all(Repair::default()).await.ends(Outcome::Done);
+    assert_eq!(read(&outage, "master02", KUBELET), Some(own(38)));
+}

@@ -113,6 +113,7 @@ pub(super) fn node_name(Checked { cluster, observed, .. }: &Checked, node: &Node
 /// Turns the names and the address of one master into those of another.
 pub(super) fn renaming(checked: &Checked, from: &Node, to: &Node) -> Renaming {
     Renaming {
+        blank: crate::inspect::parity::blanking(&checked.cluster, &checked.observed),
         names: vec![(node_name(checked, from), node_name(checked, to)), (from.name.to_string(), to.name.to_string())],
         addresses: vec![(from.address, to.address)],
         endpoint: checked.observed.endpoints.configured().map(crate::cluster::ApiEndpoint::url),

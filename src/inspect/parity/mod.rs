@@ -26,6 +26,6 @@ pub use read::{Outlook, Parity, Stored, read, read_stored};
 pub use required::{MissingInput, missing_inputs};
 pub use saved::Saved;
 pub(super) use saved::{named_by_components, of_other_units};
-pub use setup::Setup;
+pub use setup::{Setup, blanking};
 pub use summary::ids_in_manifest;
 pub use wanted::{Made, Wanted};

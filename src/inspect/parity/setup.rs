@@ -59,7 +59,7 @@ pub(super) fn names_of(cluster: &Cluster, node: &Node, seen: &HostSeen) -> Vec<S
 }
 
 /// Hides the names and addresses of all masters. Only the first master of kubeadm has `super-admin.conf`.
-pub(super) fn blanking(cluster: &Cluster, observed: &Observed) -> Words {
+pub fn blanking(cluster: &Cluster, observed: &Observed) -> Words {
     let mut words: Vec<_> = cluster.masters.all().map(|node| node.address.to_string()).collect();
     for (node, seen) in staying(cluster, observed) {
         words.extend(names_of(cluster, node, seen));
