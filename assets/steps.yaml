@@ -7448,3 +7448,932 @@ encryption.verify:
       short: 无需回滚
       until: 无需回滚
       cost: 无
+
+reboot.begin:
+  expected_seconds: 2
+  en:
+    title: Record the planned reboots
+    what: >-
+      Writes a small record of these reboots to each master. It holds the start time and a checksum of the selected
+      hosts and the command. Nothing restarts.
+    why: >-
+      Rebooting a whole cluster takes a long time, and the run can be interrupted. With this record, the same command
+      continues from any machine for seven days, and skips the hosts that have already rebooted.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each master has the record of these reboots.
+    undo:
+      short: "not needed: it only adds a record"
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 记录计划中的重启
+    what: >-
+      在每台 master 上写入本轮重启的记录，包含开始时间，以及所选主机和命令的校验和。不重启任何组件。
+    why: >-
+      重启整个集群耗时较长，任务可能中断。有了该记录，七天内在任意机器上执行同一条命令都能继续，并跳过已重启的主机。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每台 master 都有本轮重启的记录。
+    undo:
+      short: 不需要：只新增一条记录
+      until: 无需回滚
+      cost: 无
+  questions:
+    continue-reboots:
+      answer: fixed
+      en:
+        ask: The run is interrupted, and you repeat the same command an hour later. What happens?
+        choices:
+          - It skips the hosts that have rebooted
+          - It reboots all hosts again from the start
+          - It refuses until you delete the record
+        why: >-
+          The masters record which round of reboots is in progress, and each host records the round in which it last
+          rebooted.
+      zh:
+        ask: 任务中断一小时后，你再次执行同一条命令。会发生什么？
+        choices:
+          - 跳过已经重启的主机
+          - 从头再次重启所有主机
+          - 拒绝执行，直到你删除记录
+        why: >-
+          master 记录了正在进行的是哪一轮重启，每台主机也记录了自己最近在哪一轮重启过。
+
+reboot.finish:
+  expected_seconds: 2
+  en:
+    title: Finish the reboots
+    what: >-
+      Removes the record of these reboots from the masters. Nothing restarts.
+    why: >-
+      While the record exists, the same command skips the hosts that have already rebooted. Removing it lets the next
+      run reboot them again.
+    runbook: >-
+      The runbook does not cover this.
+    verify: No master has the record of these reboots any more.
+    undo:
+      short: "not needed: it only removes a record"
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 完成本轮重启
+    what: >-
+      从各台 master 上删除本轮重启的记录。不重启任何组件。
+    why: >-
+      只要记录存在，同一条命令就会跳过已重启的主机。删除记录后，下一次任务才会再次重启这些主机。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 所有 master 上都已没有本轮重启的记录。
+    undo:
+      short: 不需要：只删除一条记录
+      until: 无需回滚
+      cost: 无
+  questions:
+    remove-reboot-record:
+      answer: fixed
+      en:
+        ask: Why is the record of the reboots removed at the end?
+        choices:
+          - So that the next run reboots the hosts again
+          - So that the scheduler can use the nodes again
+          - So that etcd can elect a new leader
+        why: >-
+          While the record exists, the same command continues these reboots instead of starting new ones.
+      zh:
+        ask: 为什么最后要删除重启记录？
+        choices:
+          - 让下一次任务再次重启这些主机
+          - 让调度器能够重新使用这些节点
+          - 让 etcd 能选出新 leader
+        why: >-
+          只要记录存在，同一条命令就会继续本轮重启，而不是开始新的一轮。
+
+reboot.master:
+  expected_seconds: 180
+  permanent: true
+  en:
+    title: Reboot {host}
+    what: >-
+      Drains the host, runs your command if you gave one, and reboots it, which cannot be rolled back. Before the
+      reboot, it checks that the host would come back, moves etcd's leadership away, and stops the components in order.
+      The node is uncordoned only after its components work again, and an earlier cordon is kept.
+    why: >-
+      Only one master or etcd host is down at a time, so etcd keeps quorum if it has at least three voters. The
+      apiserver stops before etcd, because it needs etcd to remove itself from the `kubernetes` Service. If your command
+      or the check fails, the host does not reboot and gets its earlier cordon state back. If the host does not come
+      back, it stays cordoned and the run stops.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The host has rebooted, and its components and its Node work again.
+    interrupts: this host; the API too if it has no redundancy
+    undo:
+      short: "not possible: reboots and patches are permanent"
+      until: not possible, because reboots and patches cannot be rolled back
+      cost: you have to remove unwanted patches by hand
+  zh:
+    title: 重启 {host}
+    what: >-
+      腾空该主机，执行你指定的命令（如有），然后重启；此操作无法回滚。重启前先检查主机能否恢复运行，转移 etcd leader，再按顺序停止各组件。组件恢复正常后才恢复节点调度，原本不可调度的节点保持不变。
+    why: >-
+      每次只有一台 master 或 etcd 主机停机，因此只要至少有三个 voter，etcd 就能保持 quorum。apiserver 先于 etcd 停止，因为它需要通过 etcd 把自己从 `kubernetes` Service 中移除。如果命令或检查失败，主机不会重启，并恢复原来的调度状态。如果主机重启后没有恢复，它会保持不可调度，任务随即停止。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 主机已重启，其组件和 Node 均恢复正常。
+    interrupts: 该主机；没有冗余时还包括 API
+    undo:
+      short: 无法回滚：重启和补丁都是永久的
+      until: 无法回滚，因为重启和补丁都不可恢复
+      cost: 不需要的补丁只能手动卸载
+  questions:
+    apiserver-stops-first:
+      answer: fixed
+      en:
+        ask: Why does the apiserver stop before etcd on this host?
+        choices:
+          - It needs etcd to remove itself from the Service
+          - It would otherwise corrupt the data of etcd
+          - etcd cannot stop while a client is still connected
+        why: >-
+          During a clean shutdown, the apiserver removes its address from the endpoints of the `kubernetes` Service.
+          That is a write to etcd.
+      zh:
+        ask: 为什么该主机上的 apiserver 先于 etcd 停止？
+        choices:
+          - 它要通过 etcd 把自己移出 Service
+          - 否则它会损坏 etcd 的数据
+          - 只要还有客户端连接，etcd 就无法停止
+        why: >-
+          正常停止时，apiserver 会把自己的地址从 `kubernetes` Service 的端点中移除，这需要写入 etcd。
+
+reboot.worker:
+  expected_seconds: 120
+  permanent: true
+  en:
+    title: Reboot worker {host}
+    what: >-
+      Drains the first worker, runs your command if you gave one, and reboots it, which cannot be rolled back. Pods that
+      have local data, no controller or no other node stay on it. After the reboot, it tests the Node and starts a test
+      pod there. It then uncordons the node, unless it was cordoned before, and waits for the evicted workloads.
+    why: >-
+      One worker goes first and alone, so that a harmful patch is found before it reaches a master. Your command runs
+      after the drain, because installing packages can restart services. If the command or the check of the next boot
+      fails, the host does not reboot. If the host does not come back, it stays cordoned and the run stops.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The host has rebooted, and its Node and workloads are ready again.
+    interrupts: the pods of this worker
+    undo:
+      short: "not possible: reboots and patches are permanent"
+      until: not possible, because reboots and patches cannot be rolled back
+      cost: you have to remove unwanted patches by hand
+  zh:
+    title: 重启 worker {host}
+    what: >-
+      腾空第一台 worker，执行你指定的命令（如有），然后重启；此操作无法回滚。有本地数据、没有控制器或没有其他节点可用的 Pod 会留在该节点上。重启后测试 Node，并在其上启动一个测试 Pod。随后恢复节点调度（原本不可调度的除外），并等待被驱逐的工作负载就绪。
+    why: >-
+      先单独处理一台 worker，可以在有问题的补丁影响 master 之前发现它。安装软件包可能重启服务，所以命令在腾空之后才执行。如果命令或开机检查失败，主机不会重启。如果主机重启后没有恢复，它会保持不可调度，任务随即停止。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 主机已重启，其 Node 和工作负载均重新就绪。
+    interrupts: 该 worker 上的 Pod
+    undo:
+      short: 无法回滚：重启和补丁都是永久的
+      until: 无法回滚，因为重启和补丁都不可恢复
+      cost: 不需要的补丁只能手动卸载
+  questions:
+    worker-reboots-first:
+      answer: fixed
+      en:
+        ask: Why does one worker reboot before the masters?
+        choices:
+          - A harmful patch then affects only one worker
+          - The masters need its pods to keep quorum
+          - A worker must have a newer kernel than a master
+        why: >-
+          Patches cannot be rolled back. If this worker fails its tests, the run stops before any master is patched.
+      zh:
+        ask: 为什么先重启一台 worker，再重启 master？
+        choices:
+          - 有问题的补丁只会影响一台 worker
+          - master 靠它的 Pod 保持 quorum
+          - worker 的内核版本必须比 master 的更新
+        why: >-
+          补丁无法回滚。如果这台 worker 未通过测试，任务会在给任何 master 安装补丁之前停止。
+
+reboot.workers:
+  expected_seconds: 240
+  permanent: true
+  with_workers: { host_batch: 120 }
+  en:
+    title: Reboot the other workers
+    what: >-
+      Drains and reboots the other workers in batches, which cannot be rolled back. If you gave a command, it runs on
+      each host between the drain and the reboot. Each node is tested and gets its earlier cordon state back. The next
+      batch starts only when the evicted workloads are ready again.
+    why: >-
+      Batches save time in a large cluster, and limit how many nodes are down together. Two nodes are not in the same
+      batch if pods of the same workload or disruption budget have to stay on both. If a host does not come back, it
+      stays cordoned and no further batch starts.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each host has rebooted, and its Node and workloads are ready again.
+    interrupts: the pods of one batch of workers at a time
+    undo:
+      short: "not possible: reboots and patches are permanent"
+      until: not possible, because reboots and patches cannot be rolled back
+      cost: you have to remove unwanted patches by hand
+  zh:
+    title: 重启其余 worker
+    what: >-
+      分批腾空并重启其余 worker；此操作无法回滚。如果指定了命令，会在每台主机腾空之后、重启之前执行。每个节点通过测试后恢复原来的调度状态。被驱逐的工作负载重新就绪后，才开始下一批。
+    why: >-
+      分批处理既能在大集群中节省时间，又能限制同时停机的节点数。如果同一工作负载或干扰预算的 Pod 必须留在两个节点上，这两个节点不会分到同一批。如果某台主机重启后没有恢复，它会保持不可调度，后续批次不再开始。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每台主机都已重启，其 Node 和工作负载均重新就绪。
+    interrupts: 每次一批 worker 上的 Pod
+    undo:
+      short: 无法回滚：重启和补丁都是永久的
+      until: 无法回滚，因为重启和补丁都不可恢复
+      cost: 不需要的补丁只能手动卸载
+  questions:
+    worker-stays-down:
+      answer: fixed
+      en:
+        ask: A worker does not come back from its reboot. What happens?
+        choices:
+          - It stays cordoned, and no further batch starts
+          - Its Node is deleted, and the run continues
+          - It is skipped, and the next batch starts
+        why: >-
+          The same cause could affect the other hosts. Fix the worker, and repeat the command to continue.
+      zh:
+        ask: 一台 worker 重启后没有恢复。会发生什么？
+        choices:
+          - 它保持不可调度，后续批次不再开始
+          - 删除它的 Node，任务继续执行
+          - 跳过它，开始下一批
+        why: >-
+          同样的原因可能影响其他主机。修复该 worker 后，再次执行同一条命令即可继续。
+
+upgrade.addons:
+  expected_seconds: 45
+  with_workers: { pod: 5 }
+  en:
+    title: Upgrade kube-proxy and CoreDNS
+    what: >-
+      Sets the new images of kube-proxy and CoreDNS, and restores the old image of an add-on whose rollout fails. Their
+      configuration stays as it is. If CoreDNS lacks the permission to read EndpointSlices, its ClusterRole gets it.
+      With --keep-coredns, CoreDNS is left unchanged.
+    why: >-
+      kube-proxy must not be newer than any apiserver, so an upgrade changes it after the control plane. Changing only
+      the images keeps your edits of these workloads and of the Corefile. A later return to the old version also changes
+      kube-proxy back, but does not downgrade CoreDNS.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The add-ons have their new images, and their pods are replaced.
+    interrupts: updates of Service rules, for a few seconds on each node
+    undo:
+      short: run `banister upgrade` with the old version
+      until: any time after a patch upgrade; after a minor upgrade, only with the backup from before it
+      cost: kube-proxy restarts again; a return to the older minor version loses all writes since the backup
+  zh:
+    title: 升级 kube-proxy 和 CoreDNS
+    what: >-
+      为 kube-proxy 和 CoreDNS 设置新镜像；某个插件滚动更新失败时，恢复它的旧镜像。它们的配置保持不变。如果 CoreDNS 没有读取 EndpointSlice 的权限，则为其 ClusterRole 添加该权限。使用 --keep-coredns 时不改动 CoreDNS。
+    why: >-
+      kube-proxy 的版本不能高于任何 apiserver，所以在控制平面之后升级。只修改镜像可以保留你对这些工作负载和 Corefile 的改动。日后回滚到旧版本时，kube-proxy 也会回滚，但不会降级 CoreDNS。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 插件已使用新镜像，其 Pod 已替换。
+    interrupts: 每个节点的 Service 规则更新会延迟几秒
+    undo:
+      short: 指定旧版本执行 `banister upgrade`
+      until: 补丁版本升级后随时可以；次版本升级后必须使用升级前的备份
+      cost: kube-proxy 会再重启一次；回滚到旧的次版本会丢失备份之后的所有写入
+  questions:
+    coredns-rejects-corefile:
+      answer: fixed
+      en:
+        ask: The new CoreDNS does not start with your Corefile. What does banister do?
+        choices:
+          - It restores the old image, and stops
+          - It replaces the Corefile with the default
+          - It restores the backup of etcd, and stops
+        why: >-
+          banister does not edit the Corefile. Adapt it to the new version, or add --keep-coredns.
+      zh:
+        ask: 新版 CoreDNS 无法使用你的 Corefile 启动。banister 会怎么做？
+        choices:
+          - 恢复旧镜像并停止任务
+          - 用默认配置替换 Corefile
+          - 恢复 etcd 备份并停止任务
+        why: >-
+          banister 不会修改 Corefile。按新版本调整它，或添加 --keep-coredns。
+
+upgrade.apiserver:
+  expected_seconds: 60
+  en:
+    title: Upgrade apiserver on {host}
+    what: >-
+      Restarts this master's apiserver in the new version, and rolls it back if it fails its checks. A static pod keeps
+      its manifest, with the new image and the changes to kubeadm's defaults, while a systemd unit gets the new binary.
+      Once an apiserver of a new minor version has started, returning to the old one requires the backup and loses all
+      later writes.
+    why: >-
+      No other Kubernetes component may be newer than an apiserver, so an upgrade changes the apiservers before them.
+      Only one restarts at a time, and all others must be ready first. Starting from the existing manifest keeps your
+      manual edits, which `kubeadm upgrade` would discard. The rollback timer runs on the host, so it works even if
+      banister is killed.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The apiserver runs in the new version, and passes its checks.
+    interrupts: this apiserver; the whole API if it is the only one
+    undo:
+      short: run `banister upgrade` with the old version
+      until: any time after a patch upgrade; after a minor upgrade, only with the backup from before it
+      cost: the components restart again; a return to the older minor version loses all writes since the backup
+  zh:
+    title: 升级 {host} 的 apiserver
+    what: >-
+      以新版本重启该 master 的 apiserver，未通过检查则回滚。静态 Pod 沿用现有清单，只更换镜像并合入 kubeadm 默认值的变化；systemd 单元则更换二进制文件。新的次版本的 apiserver 一旦启动，回滚到旧版本就必须使用备份，并会丢失之后的所有写入。
+    why: >-
+      其他 Kubernetes 组件的版本都不能高于 apiserver，所以先升级 apiserver。每次只重启一个，且其余 apiserver 必须已就绪。沿用现有清单可以保留手动修改，而 `kubeadm upgrade` 会丢弃这些修改。回滚定时器在主机上运行，即使 banister 被终止也会生效。
+    runbook: >-
+      手册不涉及此操作。
+    verify: apiserver 以新版本运行，并通过检查。
+    interrupts: 该 apiserver；如果只有一个，则是整个 API
+    undo:
+      short: 指定旧版本执行 `banister upgrade`
+      until: 补丁版本升级后随时可以；次版本升级后必须使用升级前的备份
+      cost: 组件会再重启一次；回滚到旧的次版本会丢失备份之后的所有写入
+  questions:
+    minor-way-back:
+      answer: fixed
+      en:
+        ask: An apiserver of the new minor version has started. What does a return to the old one need?
+        choices:
+          - The old version and the earlier backup
+          - Only the old image in its manifest
+          - The old version and new certificates
+        why: >-
+          The new apiserver can store objects in a form that the old one cannot read. Restoring the backup loses all
+          later writes.
+      zh:
+        ask: 新的次版本的 apiserver 已经启动。回滚到旧版本需要什么？
+        choices:
+          - 旧版本和升级前的备份
+          - 只需在清单中改回旧镜像
+          - 旧版本和新证书
+        why: >-
+          新的 apiserver 可能以旧版本无法读取的格式存储对象。恢复备份会丢失之后的所有写入。
+
+upgrade.controllers:
+  expected_seconds: 120
+  en:
+    title: Upgrade controllers and scheduler
+    what: >-
+      Restarts the controller-manager and the scheduler in the new version, one master at a time, and rolls back a host
+      that fails its checks. Static pods keep their manifests, with the new image and the changes to kubeadm's defaults.
+      Systemd units get the new binaries.
+    why: >-
+      These components must not be newer than any apiserver that they can reach, so an upgrade changes them after all
+      apiservers. While one master restarts them, another one can take over their Leases. The rollback timer runs on the
+      host, so it works even if banister is killed.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Both components run in the new version on every master.
+    interrupts: scheduling and controllers, until a new leader is elected
+    undo:
+      short: run `banister upgrade` with the old version
+      until: any time after a patch upgrade; after a minor upgrade, only with the backup from before it
+      cost: the components restart again; a return to the older minor version loses all writes since the backup
+  zh:
+    title: 升级控制器和调度器
+    what: >-
+      逐台 master 以新版本重启 controller-manager 和 scheduler，未通过检查的主机会回滚。静态 Pod 沿用现有清单，只更换镜像并合入 kubeadm 默认值的变化。systemd 单元则更换二进制文件。
+    why: >-
+      这些组件的版本不能高于它们可能访问的任何 apiserver，所以在所有 apiserver 之后升级。一台 master 重启这些组件时，其他 master 可以接管 Lease。回滚定时器在主机上运行，即使 banister 被终止也会生效。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每台 master 上的这两个组件都以新版本运行。
+    interrupts: 调度和控制器，直到选出新的 leader
+    undo:
+      short: 指定旧版本执行 `banister upgrade`
+      until: 补丁版本升级后随时可以；次版本升级后必须使用升级前的备份
+      cost: 组件会再重启一次；回滚到旧的次版本会丢失备份之后的所有写入
+  questions:
+    controllers-after-apiservers:
+      answer: fixed
+      en:
+        ask: Why are the controllers upgraded only after all apiservers?
+        choices:
+          - They must not be newer than an apiserver
+          - They download their images through the API
+          - They hold the lock on the data in etcd
+        why: >-
+          A newer controller could use an API that an older apiserver does not serve.
+      zh:
+        ask: 为什么所有 apiserver 都升级后才升级控制器？
+        choices:
+          - 它们的版本不能高于 apiserver
+          - 它们需要通过 API 下载自己的镜像
+          - 它们持有 etcd 的数据锁
+        why: >-
+          较新的控制器可能用到旧版 apiserver 不提供的 API。
+
+upgrade.etcd:
+  expected_seconds: 45
+  en:
+    title: Upgrade etcd on {host}
+    what: >-
+      Restarts this etcd member in the new version, and waits until it has caught up. If it is the leader, the
+      leadership moves to another member first. A member that fails its checks gets its old version back, unless it is
+      the last one to reach a new minor version. After that member, the old etcd can no longer read the data, so a rollback
+      needs the backup.
+    why: >-
+      Members restart one at a time, so etcd keeps quorum if it has at least three voters. etcd keeps its old data
+      format until all members run the new minor version. The last member therefore has no rollback timer, because the
+      old binary might not start any more.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The member runs in the new version, and is a voter that is in sync.
+    interrupts: this member; the whole API with fewer than three voters
+    undo:
+      short: only with the backup, once all have a new minor version
+      until: the last member starts in a new minor version; until then, a failing member is rolled back automatically
+      cost: restoring the backup loses all later writes
+  zh:
+    title: 升级 {host} 的 etcd
+    what: >-
+      以新版本重启该 etcd 成员，并等待它完成同步。如果它是 leader，先把 leader 转移给其他成员。未通过检查的成员会恢复旧版本，但最后一个升级到新的次版本的成员除外。该成员升级后，旧版 etcd 无法再读取数据，只能通过备份回滚。
+    why: >-
+      成员逐个重启，因此只要至少有三个 voter，etcd 就能保持 quorum。在所有成员都运行新的次版本之前，etcd 会保持旧的数据格式。最后一个成员没有回滚定时器，因为旧的二进制文件届时可能无法启动。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 该成员以新版本运行，是 voter 且已完成同步。
+    interrupts: 该成员；voter 少于三个时是整个 API
+    undo:
+      short: 所有成员都升级到新的次版本后，只能通过备份回滚
+      until: 最后一个成员以新的次版本启动之前；在此之前，失败的成员会自动回滚
+      cost: 恢复备份会丢失之后的所有写入
+  questions:
+    etcd-format-changes:
+      answer: fixed
+      en:
+        ask: When can the old minor version of etcd no longer read the data?
+        choices:
+          - Once all members run the new one
+          - Once the first member runs the new one
+          - Once the apiservers have been upgraded
+        why: >-
+          etcd raises its cluster version, and changes its data format, only when every member has the new minor
+          version.
+      zh:
+        ask: 旧的次版本的 etcd 从何时起无法再读取数据？
+        choices:
+          - 所有成员都运行新版本之后
+          - 第一个成员运行新版本之后
+          - 所有 apiserver 都完成升级之后
+        why: >-
+          只有所有成员都运行新的次版本后，etcd 才会提升集群版本并改变数据格式。
+
+upgrade.etcd-patch:
+  expected_seconds: 45
+  en:
+    title: Patch etcd on {host}
+    what: >-
+      Restarts this etcd member in a newer patch release of its current minor version, and restores the old one if it
+      fails its checks. If it is the leader, the leadership moves to another member first. The step ends when the member
+      has caught up.
+    why: >-
+      etcd supports an upgrade to the next minor version only from a recent patch release. From an older one, removed
+      members can reappear, and voters can become learners again. A patch release does not change the data format, so a
+      timer on the host can safely roll it back.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The member runs the patch release, and is a voter that is in sync.
+    interrupts: this member; the whole API with fewer than three voters
+    undo:
+      short: automatic if the member fails its checks
+      until: the member has passed its checks; afterward it keeps the patch release
+      cost: the member restarts once more
+  zh:
+    title: 更新 {host} 的 etcd 补丁
+    what: >-
+      以当前次版本中较新的补丁版本重启该 etcd 成员，未通过检查则恢复旧版本。如果它是 leader，先把 leader 转移给其他成员。成员完成同步后，此步骤结束。
+    why: >-
+      etcd 只支持从较新的补丁版本升级到下一个次版本。从较旧的版本升级时，已移除的成员可能重新出现，voter 也可能变回 learner。补丁版本不改变数据格式，因此主机上的定时器可以安全地回滚。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 该成员以补丁版本运行，是 voter 且已完成同步。
+    interrupts: 该成员；voter 少于三个时是整个 API
+    undo:
+      short: 成员未通过检查时自动回滚
+      until: 成员通过检查之前；此后保留该补丁版本
+      cost: 该成员会再重启一次
+  questions:
+    etcd-patch-first:
+      answer: fixed
+      en:
+        ask: Why does etcd get a patch release before the next minor version?
+        choices:
+          - Otherwise removed members could reappear
+          - Otherwise the certificates would be invalid
+          - Otherwise the backup could not be read
+        why: >-
+          etcd 3.6 reads its members from a different store than 3.5. Recent patch releases correct that store first.
+      zh:
+        ask: 为什么 etcd 要先升级补丁版本，再升级到下一个次版本？
+        choices:
+          - 否则已移除的成员可能重新出现
+          - 否则各成员的证书都会随之失效
+          - 否则无法读取备份
+        why: >-
+          etcd 3.6 读取成员列表的存储与 3.5 不同。较新的补丁版本会先修正该存储。
+
+upgrade.fetch:
+  expected_seconds: 60
+  with_workers: { host_batch: 10 }
+  en:
+    title: Download the new binaries
+    what: >-
+      Saves the new binaries in a separate directory on each host that needs them, and installs nothing. They come from
+      the directory of --from, from the host itself, or from its package repository. The version of each binary is
+      checked.
+    why: >-
+      All files must be on all hosts before the first restart, so that a failed download cannot interrupt the upgrade
+      halfway. The running components do not use this directory, so you can still stop here without any effect on the
+      cluster.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each host has the new binaries that it needs.
+    undo:
+      short: "not needed: nothing is installed yet"
+      until: nothing to roll back
+      cost: none, but the downloaded files stay on the hosts
+  zh:
+    title: 下载新的二进制文件
+    what: >-
+      把新的二进制文件保存到各主机的单独目录中，不安装任何内容。文件来自 --from 指定的目录、主机本身或其软件包仓库。每个二进制文件的版本都会经过检查。
+    why: >-
+      首次重启前，所有文件都必须已在所有主机上，以免下载失败使升级中途停止。运行中的组件不使用该目录，因此此时停止不会对集群产生任何影响。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每台主机都已有所需的新二进制文件。
+    undo:
+      short: 不需要：尚未安装任何内容
+      until: 无需回滚
+      cost: 无，但下载的文件会留在主机上
+  questions:
+    stop-after-download:
+      answer: fixed
+      en:
+        ask: You stop the upgrade after the download. Which version does the cluster run?
+        choices:
+          - The old one, even after a reboot
+          - The new one, after the next reboot
+          - The new one, but only on the masters
+        why: >-
+          The new binaries are in a separate directory. Only later steps install them.
+      zh:
+        ask: 你在下载完成后停止了升级。集群运行的是哪个版本？
+        choices:
+          - 旧版本，即使重启主机也不变
+          - 下次重启主机后是新版本
+          - 只有 master 是新版本
+        why: >-
+          新的二进制文件位于单独的目录中，后续步骤才会安装。
+
+upgrade.images:
+  expected_seconds: 60
+  with_workers: { host_batch: 10 }
+  en:
+    title: Download the new images
+    what: >-
+      Brings the new images of the static pods and the add-ons to each host that lacks them, and restarts nothing. An
+      image is imported if the directory of --from has it, and is pulled otherwise.
+    why: >-
+      If a pod had to pull its image during the restart, a slow or unreachable registry would prolong the outage. The
+      add-ons can run on any node, so every node gets their images.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each host has the new images that it needs.
+    undo:
+      short: "not needed: it only adds images"
+      until: nothing to roll back
+      cost: none, but the images stay on the hosts
+  zh:
+    title: 下载新镜像
+    what: >-
+      为缺少镜像的主机准备静态 Pod 和插件的新镜像，不重启任何组件。--from 指定的目录中有该镜像时导入，否则从镜像仓库拉取。
+    why: >-
+      如果 Pod 在重启时才拉取镜像，镜像仓库缓慢或不可达就会延长中断时间。插件可能在任何节点上运行，所以每个节点都需要它们的镜像。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每台主机都已有所需的新镜像。
+    undo:
+      short: 不需要：只新增镜像
+      until: 无需回滚
+      cost: 无，但镜像会留在主机上
+  questions:
+    images-before-restart:
+      answer: fixed
+      en:
+        ask: Why are the images downloaded before anything restarts?
+        choices:
+          - A failed pull would leave a component down
+          - kubelet cannot pull images for static pods
+          - The backup has to contain the new images
+        why: >-
+          kubelet stops the old static pod before it starts the new one. Without the image, the component stays down.
+      zh:
+        ask: 为什么要在重启任何组件之前下载镜像？
+        choices:
+          - 拉取失败会使组件一直停机
+          - kubelet 无法为静态 Pod 拉取镜像
+          - 备份必须包含新镜像
+        why: >-
+          kubelet 先停止旧的静态 Pod，再启动新的。缺少镜像时，该组件会一直停机。
+
+upgrade.kubelet:
+  expected_seconds: 60
+  en:
+    title: Upgrade kubelet on {host}
+    what: >-
+      Drains the node and installs the new kubelet, and restores the old one if the Node does not become ready. kubeadm
+      and kubectl are replaced too, where the release includes them. kubelet's configuration file stays as it is, but
+      obsolete flags are removed from kubeadm-flags.env. The node then gets its earlier cordon state back.
+    why: >-
+      A kubelet must not be newer than any apiserver, so an upgrade changes the kubelets last. A new kubelet can restart
+      the containers on its node, which is why the node is drained first. The masters and one worker go one at a time,
+      so that a problem appears before it affects the other workers.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The Node is Ready with the new kubelet, and its workloads are ready.
+    interrupts: the evicted pods, and logs and exec on this node
+    undo:
+      short: run `banister upgrade` with the old version
+      until: any time after a patch upgrade; after a minor upgrade, only with the backup from before it
+      cost: the nodes are drained again; a return to the older minor version loses all writes since the backup
+  zh:
+    title: 升级 {host} 的 kubelet
+    what: >-
+      腾空节点并安装新的 kubelet；如果 Node 未能就绪，则恢复旧版本。如果新版本的文件中包含 kubeadm 和 kubectl，也一并替换。kubelet 的配置文件保持不变，但会从 kubeadm-flags.env 中删除已废弃的参数。随后恢复节点原来的调度状态。
+    why: >-
+      kubelet 的版本不能高于任何 apiserver，所以最后升级。新的 kubelet 可能重启节点上的容器，因此先腾空节点。各台 master 和第一台 worker 逐台处理，以便在影响其余 worker 之前发现问题。
+    runbook: >-
+      手册不涉及此操作。
+    verify: Node 以新的 kubelet 就绪，其工作负载也已就绪。
+    interrupts: 被驱逐的 Pod，以及该节点的 logs 和 exec
+    undo:
+      short: 指定旧版本执行 `banister upgrade`
+      until: 补丁版本升级后随时可以；次版本升级后必须使用升级前的备份
+      cost: 节点会再次被腾空；回滚到旧的次版本会丢失备份之后的所有写入
+  questions:
+    drain-before-kubelet:
+      answer: fixed
+      en:
+        ask: Why is the node drained before it gets the new kubelet?
+        choices:
+          - The new kubelet can restart its containers
+          - The host has to reboot to load the new kubelet
+          - The new kubelet deletes all local volumes
+        why: >-
+          After the drain, the pods that can move already run on other nodes, so such a restart does not affect them.
+      zh:
+        ask: 为什么安装新的 kubelet 之前要腾空节点？
+        choices:
+          - 新的 kubelet 可能重启容器
+          - 主机必须重启才能加载新的 kubelet
+          - 新的 kubelet 会删除所有本地卷
+        why: >-
+          腾空后，可迁移的 Pod 已在其他节点上运行，不会受到容器重启的影响。
+
+upgrade.proxy:
+  expected_seconds: 45
+  with_workers: { host_batch: 10 }
+  en:
+    title: Upgrade kube-proxy on the hosts
+    what: >-
+      Restarts kube-proxy in the new version where it runs as a systemd unit or a static pod, and rolls back a host that
+      fails its checks. Masters are upgraded one at a time, and workers in batches. Its configuration stays as it is.
+    why: >-
+      kube-proxy must not be newer than any apiserver, so an upgrade changes it after the control plane. Its rules stay
+      in the kernel during the restart, so existing Services keep working. The rollback timer runs on the host, so it
+      works even if banister is killed.
+    runbook: >-
+      The runbook does not cover this.
+    verify: kube-proxy runs in the new version on each of these hosts.
+    interrupts: updates of Service rules, for a few seconds on each node
+    undo:
+      short: run `banister upgrade` with the old version
+      until: any time after a patch upgrade; after a minor upgrade, only with the backup from before it
+      cost: kube-proxy restarts again; a return to the older minor version loses all writes since the backup
+  zh:
+    title: 升级主机上的 kube-proxy
+    what: >-
+      以新版本重启作为 systemd 单元或静态 Pod 运行的 kube-proxy，未通过检查的主机会回滚。master 逐台升级，worker 分批升级。其配置保持不变。
+    why: >-
+      kube-proxy 的版本不能高于任何 apiserver，所以在控制平面之后升级。重启期间，它的规则仍保留在内核中，现有 Service 可继续使用。回滚定时器在主机上运行，即使 banister 被终止也会生效。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 这些主机上的 kube-proxy 都以新版本运行。
+    interrupts: 每个节点的 Service 规则更新会延迟几秒
+    undo:
+      short: 指定旧版本执行 `banister upgrade`
+      until: 补丁版本升级后随时可以；次版本升级后必须使用升级前的备份
+      cost: kube-proxy 会再重启一次；回滚到旧的次版本会丢失备份之后的所有写入
+  questions:
+    proxy-rules-stay:
+      answer: fixed
+      en:
+        ask: What happens to the traffic of Services while kube-proxy restarts?
+        choices:
+          - It keeps following the existing rules
+          - It is dropped until kube-proxy is back
+          - It is sent through the apiserver
+        why: >-
+          The kernel forwards the traffic, and kube-proxy only writes the rules. Changes of Services arrive a few
+          seconds late.
+      zh:
+        ask: kube-proxy 重启期间，Service 的流量会怎样？
+        choices:
+          - 继续按现有规则转发
+          - 被丢弃，直到 kube-proxy 恢复
+          - 改由 apiserver 转发
+        why: >-
+          流量由内核转发，kube-proxy 只负责写入规则。Service 的变更会晚几秒生效。
+
+upgrade.settings:
+  expected_seconds: 5
+  en:
+    title: Store the version for kubeadm
+    what: >-
+      Writes the new version to the ConfigMap kubeadm-config, and restarts nothing. If you chose a version with --etcd
+      and kubeadm manages etcd, its image tag is stored too. Missing ClusterRoleBindings that the new kubeadm relies on
+      are created.
+    why: >-
+      kubeadm reads this ConfigMap when a master joins, and at the next upgrade. With the old version in it, a new
+      master would get the old control plane. Newer versions of kubeadm also issue credentials that have no permissions
+      without these bindings.
+    runbook: >-
+      The runbook does not cover this.
+    verify: kubeadm-config has the new version.
+    undo:
+      short: run `banister upgrade` with the old version
+      until: any time after a patch upgrade; after a minor upgrade, only with the backup from before it
+      cost: the whole cluster returns to the old version; for a minor version, that loses all writes since the backup
+  zh:
+    title: 为 kubeadm 保存新版本号
+    what: >-
+      把新版本号写入 ConfigMap kubeadm-config，不重启任何组件。如果用 --etcd 指定了版本，且 etcd 由 kubeadm 管理，还会保存其镜像标签。新版 kubeadm 依赖的 ClusterRoleBinding 如有缺失，也会创建。
+    why: >-
+      master 加入集群和下次升级时，kubeadm 都会读取该 ConfigMap。如果其中仍是旧版本，新 master 就会运行旧版控制平面。此外，较新的 kubeadm 签发的凭据缺少这些绑定就没有权限。
+    runbook: >-
+      手册不涉及此操作。
+    verify: kubeadm-config 中已是新版本号。
+    undo:
+      short: 指定旧版本执行 `banister upgrade`
+      until: 补丁版本升级后随时可以；次版本升级后必须使用升级前的备份
+      cost: 整个集群回滚到旧版本；回滚到旧的次版本会丢失备份之后的所有写入
+  questions:
+    version-for-kubeadm:
+      answer: fixed
+      en:
+        ask: What would happen if kubeadm-config kept the old version?
+        choices:
+          - A master that joins would get the old version
+          - The apiservers would return to the old version
+          - The kubelets would refuse to start
+        why: >-
+          kubeadm generates the manifests of a new master from this ConfigMap. Running components do not read it.
+      zh:
+        ask: 如果 kubeadm-config 中仍是旧版本，会发生什么？
+        choices:
+          - 新加入的 master 会运行旧版本
+          - 所有 apiserver 都会回到旧版本
+          - kubelet 会拒绝启动
+        why: >-
+          kubeadm 根据该 ConfigMap 生成新 master 的清单。运行中的组件不会读取它。
+
+upgrade.trial:
+  expected_seconds: 15
+  en:
+    title: Test the new binaries
+    what: >-
+      Runs each new binary with its planned flags, in a way that makes it exit before it starts working. The new kubelet
+      also validates its configuration file. Nothing is installed or restarted.
+    why: >-
+      A new version refuses to start with a flag that it has removed. This test finds that while the old version is
+      still running. It cannot find every wrong setting, so the later steps also check each component after its restart.
+      Binaries that cannot be tested are reported.
+    runbook: >-
+      The runbook does not cover this.
+    verify: No new binary rejects its settings.
+    undo:
+      short: nothing to roll back
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 测试新的二进制文件
+    what: >-
+      使用计划中的参数运行每个新的二进制文件，并让它在开始工作之前退出。新的 kubelet 还会校验其配置文件。不安装也不重启任何组件。
+    why: >-
+      新版本遇到已移除的参数会拒绝启动。此测试能在旧版本仍在运行时发现这类问题。它无法发现所有错误配置，因此后续步骤还会在重启后检查每个组件。无法测试的二进制文件会在结果中列出。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 所有新的二进制文件都没有拒绝其配置。
+    undo:
+      short: 无需回滚
+      until: 无需回滚
+      cost: 无
+
+upgrade.verify:
+  expected_seconds: 10
+  en:
+    title: Verify the upgrade
+    what: >-
+      Reads the running version of the control plane components and of the upgraded kubelets. It also reads Secrets
+      through each apiserver, and checks that every etcd member is a healthy voter. Nothing changes.
+    why: >-
+      A new file on disk does not prove that the process has restarted. An apiserver can also be ready and still fail to
+      decrypt Secrets. If an installer such as kubespray owns the versions, this step shows the command that upgrades
+      the cluster.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The new version runs, and each apiserver reads a Secret.
+    undo:
+      short: nothing to roll back
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 验证升级结果
+    what: >-
+      读取控制平面组件和已升级的 kubelet 正在运行的版本。同时通过每个 apiserver 读取 Secret，并检查每个 etcd 成员都是正常的 voter。不做任何变更。
+    why: >-
+      磁盘上有新文件并不能证明进程已经重启。apiserver 即使已就绪，也可能无法解密 Secret。如果版本由 kubespray 等安装工具管理，此步骤会显示用于升级集群的命令。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 新版本正在运行，且每个 apiserver 都能读取 Secret。
+    undo:
+      short: 无需回滚
+      until: 无需回滚
+      cost: 无
+
+upgrade.workers:
+  expected_seconds: 120
+  with_workers: { host_batch: 60 }
+  en:
+    title: Upgrade the other kubelets
+    what: >-
+      Drains the other workers in batches and installs the new kubelet, and restores the old one on a host whose Node
+      does not become ready. kubelet's configuration file stays as it is. Each node is tested and gets its earlier
+      cordon state back. The next batch starts only when the evicted workloads are ready again.
+    why: >-
+      The new kubelet has already passed its tests on the first worker. Batches save time in a large cluster, and limit
+      how many nodes are drained together. If a host fails, no further batch starts, and the remaining workers keep
+      running their old kubelet.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each Node is Ready with the new kubelet, and its workloads are ready.
+    interrupts: evicted pods, logs and exec, one batch at a time
+    undo:
+      short: run `banister upgrade` with the old version
+      until: any time after a patch upgrade; after a minor upgrade, only with the backup from before it
+      cost: the nodes are drained again; a return to the older minor version loses all writes since the backup
+  zh:
+    title: 升级其余 kubelet
+    what: >-
+      分批腾空其余 worker 并安装新的 kubelet；Node 未能就绪的主机会恢复旧版本。kubelet 的配置文件保持不变。每个节点通过测试后恢复原来的调度状态。被驱逐的工作负载重新就绪后，才开始下一批。
+    why: >-
+      新的 kubelet 已在第一台 worker 上通过测试。分批处理既能在大集群中节省时间，又能限制同时腾空的节点数。如果某台主机失败，后续批次不再开始，其余 worker 继续运行旧的 kubelet。
+    runbook: >-
+      手册不涉及此操作。
+    verify: 每个 Node 都以新的 kubelet 就绪，其工作负载也已就绪。
+    interrupts: 每次一批 worker 上被驱逐的 Pod，以及 logs 和 exec
+    undo:
+      short: 指定旧版本执行 `banister upgrade`
+      until: 补丁版本升级后随时可以；次版本升级后必须使用升级前的备份
+      cost: 节点会再次被腾空；回滚到旧的次版本会丢失备份之后的所有写入
+  questions:
+    old-kubelets-work:
+      answer: fixed
+      en:
+        ask: The run stops while some workers still have the old kubelet. What happens to them?
+        choices:
+          - They keep working with the new apiservers
+          - They become NotReady after a few minutes
+          - They upgrade themselves at their next reboot
+        why: >-
+          Kubernetes supports kubelets that are somewhat older than the apiservers. Repeat the command to upgrade the
+          rest.
+      zh:
+        ask: 任务停止时，部分 worker 仍运行旧的 kubelet。它们会怎样？
+        choices:
+          - 继续与新的 apiserver 正常协作
+          - 几分钟后变为 NotReady
+          - 下次重启时自行升级
+        why: >-
+          Kubernetes 允许 kubelet 的版本在一定范围内低于 apiserver。再次执行同一条命令即可升级其余节点。

@@ -87,6 +87,11 @@ impl ActionContext {
         Self { guard, ..self }
     }
 
+    /// See [`Remote::allow_login`](crate::remote::Remote::allow_login).
+    pub fn allow_login(&self, host: &HostName) {
+        self.remote.allow_login(host);
+    }
+
     /// The hosts, for functions that only read.
     pub fn reader(&self) -> Reader {
         Reader::new(self.remote.clone())

@@ -44,6 +44,10 @@ impl Detour {
         all
     }
 
+    pub fn pauses_server(&self) -> bool {
+        matches!(self.begin, Do::PauseServer { .. })
+    }
+
     fn host(&self) -> HostName {
         HostName::new(&self.host)
     }

@@ -50,6 +50,7 @@ pub mod test_tls;
 pub mod tree;
 mod undo;
 pub mod undo_batch;
+pub mod upkeep;
 pub mod virtual_ip;
 pub mod wait;
 pub mod write_files;

@@ -14,6 +14,7 @@ use crate::{
         read_running,
         settings::{agrees, kubelet_reports},
         transition::ProcessId,
+        upgrade::HostVersions,
     },
     lang::{bytes, listed},
     remote::{
@@ -68,6 +69,9 @@ impl Claim {
             Self::KubeletReports { fields, .. } => {
                 let fields = listed(fields.iter().map(|(path, value)| masked(&format!("{}={value}", path.join(".")))));
                 tr!("the Node is Ready, and kubelet reports {fields}", fields)
+            }
+            Self::HasVersion(program, version) => {
+                tr!("{name} runs version {version}", name = program.name(), version)
             }
             Self::Leads(program) => tr!("a {name} with the new settings is the leader", name = program.name()),
             Self::ShutsDownGracefully => tr!("the apiserver still serves requests after it has reported its shutdown"),
@@ -136,6 +140,12 @@ impl Proof {
                     renewed(first).zip(renewed(&lease)).map(|(first, last)| last.as_second() - first.as_second());
                 need(held >= Some(LEADS_FOR), || {
                     tr!("no {name} has held its Lease for {seconds} s yet", name, seconds = LEADS_FOR)
+                })
+            }
+            Claim::HasVersion(program, wanted) => {
+                let running = HostVersions::read(&observer.remote, &self.host).await.map_err(text)?;
+                need(running.version(*program) == Some(*wanted), || {
+                    tr!("{name} does not run in version {wanted}", name = program.name(), wanted)
                 })
             }
             Claim::Api(test) => self.test_api(test, &open().await?, observer, memory).await,
@@ -210,7 +220,7 @@ impl Condition for Proof {
 
     fn watched(&self) -> Vec<Watched> {
         let program = match &self.claim {
-            Claim::Runs { program, .. } | Claim::Leads(program) => *program,
+            Claim::Runs { program, .. } | Claim::Leads(program) | Claim::HasVersion(program, _) => *program,
             Claim::KubeletReports { .. } => Program::Kubelet,
             Claim::Api(_) | Claim::ShutsDownGracefully => Program::Apiserver,
             Claim::Quota(_) => Program::Etcd,

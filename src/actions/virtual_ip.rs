@@ -65,6 +65,20 @@ impl AddressesServed {
     }
 }
 
+impl Condition for AddressesServed {
+    type Memory = ();
+
+    fn shown(&self, limit: Duration) -> Shown {
+        let title =
+            tr!("wait until the API responds at its virtual IP (at most {seconds} s)", seconds = limit.as_secs());
+        Shown { host: None, title, commands: String::new(), short: Vec::new() }
+    }
+
+    async fn check(&self, observer: &Observer, (): &mut ()) -> Result<Vec<String>, ActionError> {
+        Ok(Vec::from_iter(self.verify(&observer.remote).await.err()))
+    }
+}
+
 /// A change that is reversed at once if the virtual IPs do not work afterwards: clients cannot wait for an operator.
 #[derive(Debug, Clone)]
 pub struct Trial {

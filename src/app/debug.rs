@@ -70,6 +70,10 @@ impl Logged {
 
 #[async_trait]
 impl Remote for Logged {
+    fn allow_login(&self, host: &HostName) {
+        self.0.allow_login(host);
+    }
+
     fn add_host(&self, node: &crate::cluster::Node) {
         self.0.add_host(node);
     }

@@ -27,6 +27,10 @@ fn find_unknown<'a>(flag: &str, mut typed: impl Iterator<Item = &'a str>, known:
 }
 
 pub(super) async fn check(command: &Command, hosts: &Hosts, console: &Console) -> Result<(), String> {
+    if let Command::Reboot(args) = command {
+        let known: Vec<_> = hosts.cluster().hosts().map(|node| node.name.plain().to_owned()).collect();
+        return find_unknown("HOST", args.hosts.iter().map(String::as_str), &known);
+    }
     let (powered_off, snapshot, recovery) = match command {
         Command::Restore(args) => (&args.powered_off, args.snapshot.as_deref(), Some(args.task())),
         Command::Repair(args) => (&args.powered_off, args.snapshot.as_deref(), Some(args.task())),

@@ -10,6 +10,7 @@ use crate::{
     cluster::{Cluster, Evictions, HostName, MaxUnavailable, Node, SshSettings},
     inspect::{Checked, Code, Finding, backup::Limits, check_with, configuration::Report},
     practice::Practice,
+    procedures::Upgrade,
     procedures::{
         self, Examination, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace, pending_change,
     },
@@ -17,6 +18,7 @@ use crate::{
         Asker, Attended, Reader, RemoteError, SharedRemote,
         ssh::{ConnectState, Connected, Environment, SshRemote},
     },
+    steps::upgrade::Route,
 };
 use crate::{inspect::Subject, procedures::Repair};
 
@@ -200,6 +202,14 @@ impl Session {
     pub async fn look(&self) -> Checked {
         let silent = self.connect().await;
         Box::pin(check_with(&self.cluster, &self.reader(), silent, &|_| ())).await
+    }
+
+    /// The route of an upgrade, and the preflight check with its obstacles. It changes and records nothing.
+    pub async fn survey(&self, upgrade: &Upgrade) -> (Checked, Option<Route>) {
+        let mut checked = Box::pin(self.look()).await;
+        checked.dismiss_suspects();
+        let route = Box::pin(upgrade.route(&mut checked, &self.workplace(&Task::whole(upgrade.clone())))).await;
+        (Goal::from(upgrade.clone()).judge(checked), route)
     }
 
     /// Finds all that blocks a task before its first change, and makes its steps if nothing does.

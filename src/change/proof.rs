@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::{
     cluster::HostName,
-    remote::{Program, SecretBytes, kube::ApiAt},
+    remote::{Program, SecretBytes, etcd::Version, kube::ApiAt},
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,6 +27,8 @@ pub enum Claim {
         ports: Vec<u16>,
         seconds: u64,
     },
+    /// The process of a program reports this version.
+    HasVersion(Program, Version),
     /// The Node is Ready, and its kubelet reports these fields.
     KubeletReports {
         node: String,

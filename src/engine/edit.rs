@@ -15,6 +15,7 @@ use crate::{
 };
 
 /// It has no `Debug`, because its diff is not masked yet.
+#[derive(Clone)]
 pub struct Edit {
     pub host: HostName,
     /// Path, mode and owner of the new file.

@@ -19,6 +19,7 @@ use crate::{
         restart::{Daemon, RestartUnless},
         run::RunOp,
         sequence::Sequence,
+        upkeep::{Fallback, OrElse},
         wait::{Condition, Wait},
     },
     cluster::{Batches, Cluster, HostName, OnHost, Voters},
@@ -170,6 +171,17 @@ impl Plan {
         let guarded = self.actions.split_off(first).into_iter();
         self.actions.extend(guarded.map(|action| Box::new(OrRollBack { action, probation: probation.clone() }) as _));
         self.run(host, probation.op(TimerVerb::Confirm));
+    }
+
+    /// Adds the actions of `add`. If one of them fails, those of `fallback` run at once, after which `result` holds.
+    pub fn or_else(&mut self, fallback: impl FnOnce(&mut Self), result: String, add: impl FnOnce(&mut Self)) {
+        let first = self.actions.len();
+        fallback(self);
+        self.view.actions.truncate(first);
+        let fallback = Arc::new(Fallback { actions: self.actions.split_off(first), result });
+        add(self);
+        let guarded = self.actions.split_off(first).into_iter();
+        self.actions.extend(guarded.map(|action| Box::new(OrElse { action, fallback: fallback.clone() }) as _));
     }
 
     /// Starts a daemon. Does not wait for its process.

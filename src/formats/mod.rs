@@ -23,6 +23,7 @@ pub mod manifest;
 pub mod manifest_mount;
 pub mod master_lists;
 mod mentions;
+pub mod merge;
 pub mod networks;
 pub mod new_master;
 pub mod nginx_conf;

@@ -14,6 +14,8 @@ pub struct Mandate {
     pub nodes: ObsoleteNodes,
     /// The apiservers that the run moves to a different port, with their new ports.
     pub api_ports: BTreeMap<HostName, u16>,
+    /// The Nodes that the run may drain and cordon, each with the address by which it was matched to its host.
+    pub drained: BTreeMap<String, std::net::IpAddr>,
 }
 
 /// The CAs by which the guard recognizes the cluster, as fingerprints of their keys. The run log records all of them.

@@ -5,6 +5,7 @@
 pub mod authorities;
 pub mod backup;
 pub mod balancers;
+pub mod boot;
 mod check;
 mod clocks;
 pub mod configuration;
@@ -53,6 +54,7 @@ mod superseded;
 mod symptoms;
 pub mod trace;
 pub mod transition;
+pub mod upgrade;
 pub mod users;
 mod verdict;
 pub mod workloads;

@@ -36,6 +36,8 @@ pub struct NodeSeen {
     pub created: Option<i64>,
     /// Cordoned: gets no new pods.
     pub unschedulable: bool,
+    /// The command that has drained it, and has not released it yet.
+    pub maintenance: Option<super::drain::Job>,
     /// In the format of kubectl.
     pub taints: Vec<String>,
     /// Type and reason of each condition that reports a problem, except Ready.
@@ -227,6 +229,7 @@ fn node(value: &Value) -> Option<NodeSeen> {
             .filter(|a| a["type"] == "InternalIP")
             .find_map(|a| a["address"].as_str()?.parse().ok()),
         addresses: list(&status["addresses"]).iter().filter_map(|a| a["address"].as_str()?.parse().ok()).collect(),
+        maintenance: super::drain::Maintenance::of(value).map(|own| own.job),
         ..NodeSeen::default()
     };
     for taint in list(&spec["taints"]) {

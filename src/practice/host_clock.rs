@@ -23,13 +23,20 @@ pub struct HostClock {
     pub error: SignedDuration,
     /// By the operator's clock, in whole seconds. Linux reports no more, and a fraction would make results random.
     booted: i64,
+    /// The number of its reboots.
+    pub boots: u32,
     /// The simulated time at which an operation last wrote a file.
     pub(super) wrote_at: Duration,
 }
 
 impl Default for HostClock {
     fn default() -> Self {
-        Self { error: SignedDuration::ZERO, booted: (Timestamp::now() - UP_FOR).as_second(), wrote_at: Duration::ZERO }
+        Self {
+            error: SignedDuration::ZERO,
+            booted: (Timestamp::now() - UP_FOR).as_second(),
+            boots: 0,
+            wrote_at: Duration::ZERO,
+        }
     }
 }
 
@@ -67,6 +74,7 @@ impl HostClock {
     }
 
     pub(super) fn reboot(&mut self) {
+        self.boots += 1;
         self.booted = (Timestamp::now() - BOOTS_IN).as_second();
     }
 

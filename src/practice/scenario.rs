@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, roster::Group};
 use crate::{cluster::file::FileErrors, lang::Words, remote::op::Owner};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 22] = [
+const BUILT_IN: [(&str, &str); 24] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -31,6 +31,8 @@ const BUILT_IN: [(&str, &str); 22] = [
     ("manual-edits", include_str!("../../assets/practice/manual-edits.yaml")),
     ("plain-secrets", include_str!("../../assets/practice/plain-secrets.yaml")),
     ("old-key", include_str!("../../assets/practice/old-key.yaml")),
+    ("reboot", include_str!("../../assets/practice/reboot.yaml")),
+    ("upgrade", include_str!("../../assets/practice/upgrade.yaml")),
 ];
 
 pub(super) const KUBECONFIG: &str = include_str!("../../assets/practice/layouts/kubeconfig");

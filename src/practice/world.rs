@@ -43,6 +43,8 @@ pub struct World {
     pub restarting: BTreeSet<(HostName, String)>,
     /// The rollback timers that are running.
     pub timers: BTreeMap<HostName, Timer>,
+    /// The simulated time at which each rebooting host began its shutdown.
+    pub rebooting: BTreeMap<HostName, Duration>,
     settled: Settled,
 }
 
@@ -60,6 +62,7 @@ impl World {
 
     /// Advances units, etcd and Kubernetes to the current simulated time.
     pub fn settle(&mut self) {
+        super::ops::upkeep::settle(self);
         timer::settle(self);
         units::settle(self);
         etcd::model::settle(self);

@@ -10,7 +10,7 @@ use crate::{
     engine::{About, Phase, run_log::current_kind},
     steps::{
         addresses, backup, balancers, calico, canary, certs, clients, control_plane, copy, defrag, encryption, etcd,
-        host, kubeadm, node, rebuild, repair, restore, sans, settings, transition, verify,
+        host, kubeadm, node, rebuild, repair, restore, sans, settings, transition, upgrade, upkeep, verify,
     },
 };
 
@@ -178,6 +178,24 @@ const KINDS: &[Kind] = &[
     kept(&transition::restart::READERS),
     kept(&transition::restart::TOKENS),
     kept(&transition::verify::ABOUT),
+    kept(&upgrade::addons::ABOUT),
+    kept(&upgrade::fetch::ABOUT),
+    kept(&upgrade::images::ABOUT),
+    kept(&upgrade::kubelets::HOST),
+    kept(&upgrade::kubelets::WORKERS),
+    kept(&upgrade::replace::APISERVER),
+    kept(&upgrade::replace::CONTROLLERS),
+    kept(&upgrade::replace::ETCD),
+    kept(&upgrade::replace::ETCD_PATCH),
+    kept(&upgrade::replace::PROXY),
+    kept(&upgrade::settings::ABOUT),
+    kept(&upgrade::trial::ABOUT),
+    kept(&upgrade::verify::ABOUT),
+    kept(&upkeep::reboot::MASTER),
+    kept(&upkeep::reboot::WORKER),
+    kept(&upkeep::reboot::WORKERS),
+    kept(&upkeep::round::BEGIN),
+    kept(&upkeep::round::FINISH),
     reversed(&canary::ABOUT, Phase::WORKERS),
     reversed(&verify::ABOUT, Phase::WORKERS),
 ];

@@ -57,6 +57,8 @@ procedures! {
     Configure,
     Adopt,
     Encrypt,
+    Reboot,
+    Upgrade,
 }
 
 impl Goal {

@@ -72,6 +72,10 @@ pub enum Form {
         is_removal: bool,
         presets: Vec<Preset>,
     },
+    RebootHosts,
+    RebootCommand,
+    /// The version, and a directory with its files.
+    Upgrade,
     /// Workloads, for a round of a rotation.
     Workloads {
         rotate: Box<super::Rotate>,
@@ -146,6 +150,9 @@ impl Form {
             Self::Settings { is_removal, presets } => {
                 Request::typed(typed, *is_removal, presets.clone()).map(|request| Next::plan(super::Configure(request)))
             }
+            Self::RebootHosts => super::Reboot::of_hosts(typed).map(Next::plan),
+            Self::RebootCommand => super::Reboot::with_command(typed).map(Next::plan),
+            Self::Upgrade => super::Upgrade::typed(typed).map(Next::plan),
             Self::Workloads { rotate, choice } => rotate.choose(*choice, typed),
             Self::Endpoint { edit, is_replacement } => edit
                 .with_endpoint(typed)

@@ -35,7 +35,14 @@ pub(super) fn context(checked: &mut Checked, workplace: &Workplace, blocks: impl
         finding.host.as_ref().and_then(|host| cluster.node(host)).is_none_or(|node| node.role != Role::New)
     });
     findings.retain(|finding| !finding.code.is_of_backup());
+    let unconfirmed = findings.iter().filter(|finding| finding.code == Code::SettingUnconfirmed);
+    let unconfirmed: Vec<_> = unconfirmed.map(|finding| finding.host.clone()).collect();
     for finding in findings {
+        if finding.code != Code::SettingUnconfirmed && blocks(finding) && unconfirmed.contains(&finding.host) {
+            finding.fix = tr!(
+                "An interrupted run was restarting this host's components. Repeat the command in a minute. If they do not recover, the host rolls them back by itself."
+            );
+        }
         let is_fundamental = matches!(
             finding.code,
             Code::TransitionUnreadable

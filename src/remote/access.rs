@@ -114,6 +114,9 @@ pub trait Remote: Send + Sync + 'static {
     /// Drops the answers of a host, if this remote keeps any.
     fn forget(&self, _host: &HostName) {}
 
+    /// Allows another login to a host that has refused one, as hosts do while they boot.
+    fn allow_login(&self, _: &HostName) {}
+
     /// See [`Reader::prepare`](super::Reader::prepare).
     async fn prepare(&self, _: &HostName, _: Vec<Look>) -> Option<Asked> {
         None

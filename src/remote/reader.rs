@@ -110,7 +110,7 @@ impl HostReader<'_> {
         RemoteError::Unexpected { host: self.host.clone(), what: look.summary(), why: why.into() }
     }
 
-    fn incomplete(self, look: &Look) -> RemoteError {
+    pub(super) fn incomplete(self, look: &Look) -> RemoteError {
         self.unexpected(look, trs!("the response is incomplete; run again"))
     }
 }

@@ -27,6 +27,8 @@ pub mod sans;
 pub mod settings;
 pub mod step;
 pub mod transition;
+pub mod upgrade;
+pub mod upkeep;
 pub mod verify;
 
 pub use context::Ctx;

@@ -29,7 +29,7 @@ drills! {
     "host-down" "member-down" "clocks-apart" "old-data" "disk-full" "kubelet-disabled"
     "read-only" "san-missing" "expired" "foreign-ca" "no-space" "alarm-returns" "typo-2378" "key-owner" "stranger"
     "stray-manifest" "nodename-newline" "proxy-not-restarted"
-    "deleted-cert"
+    "deleted-cert" "old-edit" "lost-flag"
     "second-member" "unit-fails" "stuck-learner" "stale-etcd-servers" "service-account-keys" "lost-key" "fresh-ca"
     "monday-morning" "lost-master" "burned-rack"
     "damaged-member" "started-empty"

@@ -42,5 +42,6 @@ mod terminal;
 mod troubled;
 mod units;
 mod unusual;
+mod upkeep;
 mod versions;
 mod writer;

@@ -296,6 +296,8 @@ each! {
     monday_morning "monday-morning"
     kubelet_disabled "kubelet-disabled"
     deleted_cert "deleted-cert"
+    old_edit "old-edit"
+    lost_flag "lost-flag"
     damaged_member "damaged-member"
     started_empty "started-empty"
 }
@@ -405,6 +407,8 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("nodename-newline", "calico.name-newline"),
         ("proxy-not-restarted", "proxy.old-config"),
         ("deleted-cert", "cert.missing"),
+        ("old-edit", "kubelet.down"),
+        ("lost-flag", "master.differs"),
         ("second-member", "etcd.member-not-started"),
         ("stale-etcd-servers", "apiserver.one-etcd"),
         ("service-account-keys", "keys.differ"),

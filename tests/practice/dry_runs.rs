@@ -17,8 +17,8 @@ use banister::{
     inspect::{Checked, show::Detail},
     practice::{Options, Practice, Scenario, build, take_out_of_balancer},
     procedures::{
-        Adopt, BackUp, Circumstances, Conclusion, Defrag, Encrypt, Extend, Goal, Masters, Prepared, Renew, Repair,
-        Restore, Rotate, Sans, Tally, Task, Undo, UndoState,
+        Adopt, BackUp, Circumstances, Conclusion, Defrag, Encrypt, Extend, Goal, Masters, Prepared, Reboot, Renew,
+        Repair, Restore, Rotate, Sans, Tally, Task, Undo, UndoState, Upgrade,
     },
     steps::{encryption::Wanted, settings::adopt::Disputes},
     ui::{Theme, plain},
@@ -42,10 +42,10 @@ use crate::support::{
 };
 
 const COMMANDS: &str = "apply,add,remove,replace,renew,renew --all,repair,restore,backup,defrag,san,ca extend,ca rotate,undo,\
-     config set,config set --preset,config adopt,encryption enable,encryption rotate";
+     config set,config set --preset,config adopt,encryption enable,encryption rotate,reboot,upgrade";
 
 /// The pairs of the gate: each scenario with its commands.
-const SAMPLE: [(&str, &str); 17] = [
+const SAMPLE: [(&str, &str); 19] = [
     ("full-etcd", "renew --all,defrag,repair,san,backup,apply,config set"),
     ("dead-master", "renew --all,apply,repair,backup,defrag,ca rotate"),
     ("dead-endpoint", "renew"),
@@ -63,6 +63,8 @@ const SAMPLE: [(&str, &str); 17] = [
     ("manual-edits", "config set,config set --preset,config adopt"),
     ("plain-secrets", "encryption enable,encryption rotate"),
     ("old-key", "encryption rotate,encryption enable"),
+    ("reboot", "reboot"),
+    ("upgrade", "upgrade"),
 ];
 
 /// The number of tests that share the pairs.
@@ -85,6 +87,8 @@ fn goal(command: &str) -> Goal {
         "config adopt" => Adopt(Disputes::PerHost).into(),
         "encryption enable" => Encrypt(Wanted::Enable).into(),
         "encryption rotate" => Encrypt(Wanted::Rotate).into(),
+        "reboot" => Reboot::default().into(),
+        "upgrade" => Upgrade::default().into(),
         "undo" => Undo.into(),
         _ => panic!("unknown command {command}"),
     }

@@ -82,6 +82,7 @@ mod transitions;
 mod two_faults;
 mod two_person_approval;
 mod undo;
+mod upkeep;
 mod virtual_ip;
 mod waits;
 mod watch;

@@ -7,10 +7,12 @@ use crate::{sources::texts::texts, support::advice::mentions};
 #[test]
 fn every_command_in_a_text_parses() {
     let placeholder = Regex::new(r"\{\w+\}").unwrap();
+    let version = Regex::new(r"\{(version|to|from|newest)\}").unwrap();
     let mut all = Vec::new();
     // The run-time tests cover a command whose name is a placeholder.
     for text in texts().0.iter().filter(|text| !text.key.contains("`banister {")) {
-        let found = mentions(&placeholder.replace_all(&text.key, "prod"));
+        let key = version.replace_all(&text.key, "1.36.3").replace("{key}", "apiserver.event-ttl");
+        let found = mentions(&placeholder.replace_all(&key, "prod"));
         all.extend(found.into_iter().map(|one| one.task.map_err(|why| format!("{}: {why}", text.place))));
     }
     let wrong: Vec<_> = all.iter().filter_map(|one| one.clone().err()).collect();

@@ -14,4 +14,4 @@ mod reference;
 mod snapshots;
 mod texts;
 mod translations;
-mod tree;
+pub mod tree;

@@ -639,3 +639,6 @@
 "Names or addresses to remove:": "要移除的名称或地址："
 "Settings, as COMPONENT.NAME=VALUE:": "配置项，格式为 COMPONENT.NAME=VALUE："
 "Settings to remove, as COMPONENT.NAME:": "要移除的配置项，格式为 COMPONENT.NAME："
+"Hosts to reboot:": "要重启的主机："
+"Command to run before each reboot:": "每次重启前执行的命令："
+"Version, and a directory with its files if needed:": "版本，以及存放其文件的目录（如需要）："

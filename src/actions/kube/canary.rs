@@ -63,12 +63,14 @@ impl CanaryPlace {
             "resources": { "requests": { "cpu": "0", "memory": "0" }, "limits": { "cpu": "500m", "memory": "64Mi" } },
             "securityContext": { "allowPrivilegeEscalation": false, "capabilities": { "drop": ["ALL"] } },
         });
+        // A node is tested before its maintenance ends.
+        let tolerated = MASTER_TAINTS.into_iter().chain(["node.kubernetes.io/unschedulable"]);
         let pod = json!({
             "containers": [container],
             "automountServiceAccountToken": false,
             "terminationGracePeriodSeconds": 0,
             "securityContext": { "runAsNonRoot": true, "runAsUser": 65535, "seccompProfile": { "type": "RuntimeDefault" } },
-            "tolerations": MASTER_TAINTS.map(|key| json!({ "key": key, "operator": "Exists" })),
+            "tolerations": tolerated.map(|key| json!({ "key": key, "operator": "Exists" })).collect::<Value>(),
             "affinity": { "nodeAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": { "nodeSelectorTerms": terms } } },
         });
         json!({

@@ -60,29 +60,41 @@ impl Action for DrainNode {
     }
 }
 
+/// Asks the API to evict those of the `due` pods that can go now. The last ready replica goes only if it is `accepted`. Returns
+/// why one has to wait.
+pub(in crate::actions) async fn evict_some(
+    api: &KubeApi,
+    pods: &NodePods,
+    due: &[&AppPod],
+    accepted: &[PodName],
+) -> Result<Option<String>, ActionError> {
+    let mut state = None;
+    let mut evicted = Vec::new();
+    for pod in due.iter().filter(|pod| pod.state != PodState::Terminating) {
+        let is_last = pod.is_ready() && pods.ready_replicas(pod).all(|other| evicted.contains(&&other.id));
+        if is_last && !accepted.contains(&pod.id) {
+            state = Some(tr!("pod {pod} stays until another replica is ready", pod = pod.id));
+        } else if let Some(why) = pod.evict(api).await? {
+            let name = pods.budgets_of(pod).next().map(|budget| format!("{}/{}", budget.namespace, budget.name));
+            state = Some(name.map_or_else(
+                || format!("{}: {why}", pod.id),
+                |name| tr!("disruption budget {name} prevents the eviction of pod {pod}", name, pod = pod.id),
+            ));
+        } else {
+            evicted.push(&pod.id);
+        }
+    }
+    Ok(state)
+}
+
 impl DrainNode {
     /// Asks the API to evict each pod that is still there and can go now.
     async fn evict(&self, api: &KubeApi) -> Result<Check, ActionError> {
         let pods = NodePods::read(api, &self.node).await?;
         let Some(first) = pods.leaving.first() else { return self.check_replacements(api).await };
         self.check_newcomers(&pods)?;
-        let mut state = tr!("pod {name} is still running", name = first.id);
-        let mut evicted = Vec::new();
-        for pod in pods.leaving.iter().filter(|pod| pod.state != PodState::Terminating) {
-            let is_last = pod.is_ready() && pods.ready_replicas(pod).all(|other| evicted.contains(&&other.id));
-            if is_last && !self.accepted.contains(&pod.id) {
-                state = tr!("pod {pod} stays until another replica is ready", pod = pod.id);
-            } else if let Some(why) = pod.evict(api).await? {
-                let name = pods.budgets_of(pod).next().map(|budget| format!("{}/{}", budget.namespace, budget.name));
-                state = name.map_or_else(
-                    || format!("{}: {why}", pod.id),
-                    |name| tr!("disruption budget {name} prevents the eviction of pod {pod}", name, pod = pod.id),
-                );
-            } else {
-                evicted.push(&pod.id);
-            }
-        }
-        Ok(Check::NotYet(state))
+        let state = evict_some(api, &pods, &Vec::from_iter(&pods.leaving), &self.accepted).await?;
+        Ok(Check::NotYet(state.unwrap_or_else(|| tr!("pod {name} is still running", name = first.id))))
     }
 
     /// Fails if a pod with something to lose has come to the node since the plan was approved.

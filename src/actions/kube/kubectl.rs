@@ -7,7 +7,7 @@ use crate::{
 };
 
 /// Shows each list of arguments as `kubectl … # on HOST, through the API`, ready to copy. banister itself uses the API.
-pub(super) fn shown(at: &ApiAt, title: String, arguments: impl IntoIterator<Item = String>) -> Shown {
+pub(in crate::actions) fn shown(at: &ApiAt, title: String, arguments: impl IntoIterator<Item = String>) -> Shown {
     let arguments = Vec::from_iter(arguments);
     let short = arguments.iter().map(|arguments| kubectl(arguments)).collect();
     let config = qp(&at.kubeconfig);

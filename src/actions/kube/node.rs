@@ -164,7 +164,12 @@ fn awaits_controller(node: &Node) -> bool {
 
 /// Changes a node with the result of `patch`. After a conflict with another client, reads the node again and retries.
 /// Returns `false` if the node does not exist.
-pub(super) async fn change<F>(cx: &ActionContext, api: &KubeApi, name: &str, patch: F) -> Result<bool, ActionError>
+pub(in crate::actions) async fn change<F>(
+    cx: &ActionContext,
+    api: &KubeApi,
+    name: &str,
+    patch: F,
+) -> Result<bool, ActionError>
 where
     F: Fn(&Node, &Value) -> Option<Value>,
 {

@@ -89,6 +89,10 @@ pub enum Command {
     /// Encrypt Secrets at rest, and replace their key
     #[command(subcommand)]
     Encryption(super::EncryptionCommand),
+    /// Drain, patch and reboot hosts, one master at a time
+    Reboot(super::RebootArgs),
+    /// Upgrade Kubernetes; without a version, show what stands in the way
+    Upgrade(super::UpgradeArgs),
     /// Preview the commands, diffs and rollback of `apply` (dry run)
     Plan(PlanArgs),
     /// Add, replace and remove masters to match the cluster file

@@ -64,6 +64,14 @@ pub(super) fn of(command: &str, group: Option<&str>) -> String {
             example(trs!("Return to the default"), "config unset prod apiserver.event-ttl"),
             example(trs!("Keep manual edits through the next upgrade"), "config adopt prod"),
         ],
+        "reboot" => vec![
+            example(trs!("Reboot two workers"), "reboot prod node01 node02"),
+            example(trs!("Patch and reboot all hosts"), "reboot prod --run 'dnf -y upgrade'"),
+        ],
+        "upgrade" => vec![
+            example(trs!("Show the versions and the obstacles"), "upgrade prod"),
+            example(trs!("Upgrade without internet access"), "upgrade prod 1.36.3 --from release"),
+        ],
         "encryption" => vec![
             example(trs!("Encrypt Secrets at rest"), "encryption enable prod"),
             example(trs!("Replace the encryption key"), "encryption rotate prod"),

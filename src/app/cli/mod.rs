@@ -18,6 +18,7 @@ mod repair;
 mod restore;
 mod shared;
 mod thresholds;
+mod upkeep;
 pub mod usage;
 
 pub use args::*;
@@ -31,3 +32,4 @@ pub use masters::{AddArgs, ChangeArgs, RemoveArgs, ReplaceArgs};
 pub use read::read;
 pub use repair::RepairArgs;
 pub use restore::RestoreArgs;
+pub use upkeep::{RebootArgs, UpgradeArgs};

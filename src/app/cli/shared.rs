@@ -30,6 +30,8 @@ impl Command {
             Self::Ca(command) => Task::whole(command.goal()),
             Self::Config(command) => Task::whole(command.goal()?.ok()?),
             Self::Encryption(command) if command.mode().target().is_some() => Task::whole(command.goal()),
+            Self::Reboot(args) => args.task(),
+            Self::Upgrade(args) if args.version.is_some() => args.task(),
             Self::Defrag(args) => args.task(),
             Self::Repair(args) => args.task(),
             Self::Restore(args) => args.task(),
@@ -47,6 +49,8 @@ impl Command {
             | Self::Repair(super::RepairArgs { run, .. })
             | Self::Restore(RestoreArgs { run, .. })
             | Self::Practice(PracticeArgs { run, .. }) => Some(run),
+            Self::Reboot(args) => Some(&args.target.run),
+            Self::Upgrade(args) => args.version.map(|_| &args.run),
             Self::San(command) => Some(&command.target().run),
             Self::Ca(command) => Some(&command.target().run),
             Self::Config(command) => Some(&command.mode().target()?.run),

@@ -6,7 +6,7 @@ use super::{
     approve, backup, check, config, masters,
     no_tui::{self, Console},
     plan::{self, DryRun},
-    practice, replay, report,
+    practice, replay, report, upgrade,
 };
 use crate::{
     app::{
@@ -48,6 +48,7 @@ pub async fn dispatch(cli: Cli) -> Code {
             Command::Report(args) => args.output == Output::Json,
             Command::Config(command) => command.mode().is_json(),
             Command::Encryption(command) => command.mode().is_json(),
+            Command::Upgrade(args) => args.reports_json(),
             _ => false,
         };
     if is_json {
@@ -80,6 +81,8 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
             command.mode().file()
         }
         Command::Encryption(command) => command.mode().file(),
+        Command::Reboot(args) => &args.target.file,
+        Command::Upgrade(args) => &args.file,
         Command::Defrag(args) => &args.file,
         Command::Repair(args) => &args.file,
         Command::Restore(args) => &args.file,
@@ -181,6 +184,18 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
         Command::San(command) => run_whole(hosts, command.goal(), command.target(), theme, console).await,
         Command::Ca(command) => run_whole(hosts, command.goal(), command.target(), theme, console).await,
         Command::Defrag(args) => {
+            let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
+            run_steps(hosts, args.task(), flags, args.run.extras(theme), console).await
+        }
+        Command::Reboot(args) => {
+            let hosts = &hosts.clone().evicting(Evictions::Named(args.evict.clone()));
+            run_whole(hosts, args.task().goal, &args.target, theme, console).await
+        }
+        Command::Upgrade(args) => {
+            let hosts = &hosts.clone().evicting(Evictions::Named(args.evict.clone()));
+            if args.version.is_none() {
+                return Ok(upgrade::report(hosts, &args).await);
+            }
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
             run_steps(hosts, args.task(), flags, args.run.extras(theme), console).await
         }

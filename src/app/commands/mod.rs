@@ -11,4 +11,5 @@ mod plan;
 pub mod practice;
 mod replay;
 pub mod report;
+mod upgrade;
 mod verify_backup;

@@ -24,7 +24,10 @@ use crate::{
     engine::{Ending, Outcome, Risk},
     inspect::restore::Request,
     practice::{self, Fault, Options, Practice, Scenario, ScenarioError},
-    procedures::{Adopt, Defrag, Encrypt, Extend, Goal, Masters, Renew, Repair, Restore, Rotate, Sans, Task, Undo},
+    procedures::{
+        Adopt, Defrag, Encrypt, Extend, Goal, Masters, Reboot, Renew, Repair, Restore, Rotate, Sans, Task, Undo,
+        Upgrade,
+    },
     remote::NoOperator,
     steps::{encryption::Wanted, settings::adopt::Disputes},
     training::drill::Drill,
@@ -88,6 +91,8 @@ fn goal_of(scenario: &str) -> Goal {
         _ if scenario == "manual-edits" => Adopt(Disputes::PerHost).into(),
         _ if scenario == "plain-secrets" => Encrypt(Wanted::Enable).into(),
         _ if scenario == "old-key" => Encrypt(Wanted::Rotate).into(),
+        _ if scenario == "reboot" => Reboot::default().into(),
+        _ if scenario == "upgrade" => Upgrade::default().into(),
         Ok(Scenario { cas_last: Some(_), .. }) => Extend::default().into(),
         Ok(Scenario { hosts, .. }) if hosts.values().any(|host| host.former_address.is_some()) => {
             Repair::default().into()

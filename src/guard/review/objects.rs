@@ -16,6 +16,10 @@ impl Review<'_> {
         if deletes && self.site.mandate.nodes.include(cluster, observed, &node) {
             return Ok(());
         }
+        let drained = self.site.mandate.drained.get(name).filter(|_| !deletes);
+        if drained.is_some_and(|address| node.addresses.contains(&address.to_string())) {
+            return Ok(());
+        }
         let is_undo = self.terms.is_undo;
         let mut hosts = cluster.masters.all().filter(|host| {
             let has_name = cluster.node_name(host) == name;

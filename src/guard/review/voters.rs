@@ -87,7 +87,7 @@ impl Review<'_> {
             Service::Pod(program) => *program == Program::Etcd,
             Service::AllPods => in_pod,
             Service::Container(_) | Service::Balancer(_) => false,
-            Service::Network => true,
+            Service::Network | Service::Host => true,
         };
         let runs_pods = |unit: &String| {
             *unit == self.site.cluster.layout(host).kube.kubelet_unit() || RUNTIMES.contains(&unit.as_str())

@@ -51,9 +51,13 @@ pub fn unchosen(host: &HostName, losses: &[&Loss]) -> Vec<Finding> {
 }
 
 impl Obstacle {
+    pub fn sentence(&self) -> String {
+        let name = format!("{}/{}", self.budget.namespace, self.budget.name);
+        tr!("disruption budget {name} prevents the eviction of pod {pod}", name, pod = self.pod)
+    }
+
     pub fn finding(&self, host: &HostName) -> Finding {
-        let Self { budget, pod, refusal } = self;
-        let name = format!("{}/{}", budget.namespace, budget.name);
+        let Self { budget, refusal, .. } = self;
         let command = format!("kubectl -n {} edit pdb {}", q(&budget.namespace), q(&budget.name));
         let (why, fix) = match refusal {
             Refusal::Overlaps(other) => (
@@ -73,6 +77,16 @@ impl Obstacle {
                 ),
                 tr!("Fix the unhealthy pods, or relax the budget with `{command}`. Then run again.", command),
             ),
+            Refusal::StopTogether(count) => (
+                tr!(
+                    "{count} of its pods have data on this node or can run nowhere else, so they would stop together.",
+                    count
+                ),
+                tr!(
+                    "Spread the pods over more nodes, name them with --evict, or relax the budget with `{command}`.",
+                    command
+                ),
+            ),
             Refusal::NoReplacement(stuck) => (
                 tr!(
                     "The budget would wait for a replacement of {stuck}, which cannot run on any remaining node.",
@@ -81,7 +95,6 @@ impl Obstacle {
                 tr!("Provide a node for that pod, or relax the budget with `{command}`. Then run again.", command),
             ),
         };
-        let what = tr!("disruption budget {name} prevents the eviction of pod {pod}", name, pod);
-        Finding { code: Code::NodeBudget, ..Finding::block(Some(host), what, why, fix) }
+        Finding { code: Code::NodeBudget, ..Finding::block(Some(host), self.sentence(), why, fix) }
     }
 }

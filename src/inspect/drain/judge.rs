@@ -47,6 +47,8 @@ pub enum Refusal {
     Exhausted,
     /// It waits for the replacement of this pod, which cannot run on any other node.
     NoReplacement(PodName),
+    /// This number of its pods stay on one node, and so stop at the same time.
+    StopTogether(usize),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -82,7 +84,7 @@ impl NodePods {
         };
         pod.controller.is_some()
             && !self.local_claims.contains_key(&pod.id)
-            && to.nodes.iter().any(|node| pod.placement.fits(node) && !has_avoided(node))
+            && to.nodes.iter().any(|node| node.name != pod.node && pod.placement.fits(node) && !has_avoided(node))
     }
 
     /// Whether it is the only ready pod of its controller.

@@ -2,8 +2,12 @@
 
 mod findings;
 mod judge;
+mod maintenance;
 mod read;
+mod tenants;
 
 pub use findings::unchosen;
 pub use judge::{Destinations, Harm, Loss, Obstacle, Refusal};
+pub use maintenance::{Job, Maintenance};
 pub use read::NodePods;
+pub use tenants::Tenants;

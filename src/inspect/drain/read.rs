@@ -2,7 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::remote::kube::{AppPod, Budget, KubeError, KubeLook, PodName, Volume};
+use futures::{TryFutureExt as _, TryStreamExt as _};
+
+use crate::{
+    inspect::side_by_side,
+    remote::kube::{AppPod, Budget, KubeError, KubeLook, PodName, Volume},
+};
 
 #[derive(Debug, Clone, Default)]
 pub struct NodePods {
@@ -17,7 +22,12 @@ pub struct NodePods {
 
 impl NodePods {
     pub async fn read(api: &KubeLook, node: &str) -> Result<Self, KubeError> {
-        let mut seen = Self { leaving: AppPod::on_node(api, node).await?, ..Self::default() };
+        Self::of_nodes(api, &[node.to_owned()]).await
+    }
+
+    pub async fn of_nodes(api: &KubeLook, nodes: &[String]) -> Result<Self, KubeError> {
+        let reads: Vec<_> = nodes.iter().map(|node| AppPod::on_node(api, node)).collect();
+        let mut seen = Self { leaving: side_by_side(reads).try_concat().await?, ..Self::default() };
         let namespaces: BTreeSet<_> = seen.leaving.iter().map(|pod| pod.id.namespace.clone()).collect();
         for namespace in &namespaces {
             let (pods, budgets) =
@@ -25,16 +35,23 @@ impl NodePods {
             seen.neighbors.extend(pods);
             seen.budgets.extend(budgets);
         }
-        for pod in &seen.leaving {
+        seen.with_claims(api).await
+    }
+
+    /// Finds the leaving pods that have a local volume.
+    pub(super) async fn with_claims(mut self, api: &KubeLook) -> Result<Self, KubeError> {
+        let mut reads = Vec::new();
+        for pod in &self.leaving {
             for volume in &pod.volumes {
-                if let Volume::Claim(claim) = volume
-                    && pod.has_local_claim(api, claim).await?
-                {
-                    seen.local_claims.insert(pod.id.clone(), claim.clone());
+                if let Volume::Claim(claim) = volume {
+                    let entry = |is_local: bool| is_local.then(|| (pod.id.clone(), claim.clone()));
+                    reads.push(pod.has_local_claim(api, claim).map_ok(entry));
                 }
             }
         }
-        Ok(seen)
+        let claims: Vec<_> = side_by_side(reads).try_collect().await?;
+        self.local_claims = claims.into_iter().flatten().collect();
+        Ok(self)
     }
 
     /// The other ready pods of the same controller.

@@ -51,6 +51,7 @@ const EXPLAINS: &[(Code, &[Code])] = &[
     (Code::ControllerManagerDown, &[]),
     (Code::SchedulerDown, &[]),
     (Code::HostProgramsMissing, &[Code::EtcdVersionUnknown]),
+    (Code::UpgradeUnfinished, &[Code::MastersDiffer]),
 ];
 
 /// Position in the list of findings with the same severity.

@@ -42,8 +42,8 @@ fn check_others(view: &View<'_>) {
                 report_lost(view, node, &on_disk.path);
                 continue;
             }
-            if is_of_issuer(seen, &on_disk.path) {
-                report_issuer(view, node, on_disk);
+            if let Some(cert) = on_disk.cert.as_ref().ok().filter(|_| is_of_issuer(seen, &on_disk.path)) {
+                report_issuer(view, node, &on_disk.path, cert);
                 continue;
             }
             count += 1;
@@ -87,23 +87,20 @@ fn is_of_issuer(seen: &HostSeen, path: &Path) -> bool {
     naming.next().is_some_and(|flag| flag == "oidc-ca-file") && naming.next().is_none()
 }
 
-fn report_issuer(view: &View<'_>, node: &Node, file: &CertOnDisk) {
-    let Some(cert) = file
-        .cert
-        .as_ref()
-        .ok()
-        .filter(|cert| cert.days_left(view.now) < view.cluster.thresholds.cert_days.warning.into())
-    else {
+fn report_issuer(view: &View<'_>, node: &Node, path: &Path, cert: &CertInfo) {
+    if cert.days_left(view.now) >= view.cluster.thresholds.cert_days.warning.into() {
         return;
+    }
+    let (path, day) = (path.display(), day(cert.not_after));
+    let what = if cert.not_after < view.now {
+        tr!("the CA of the OIDC issuer in {path} expired on {day}", path, day)
+    } else {
+        tr!("the CA of the OIDC issuer in {path} expires on {day}", path, day)
     };
     view.on(node).warn(
-        Code::CertOfUser,
-        tr!(
-            "the CA of the OIDC issuer in {path} is valid until {day}",
-            path = file.path.display(),
-            day = day(cert.not_after)
-        ),
-        trs!("After that, OIDC logins fail. The cluster itself keeps working."),
+        Code::CertOfIssuer,
+        what,
+        trs!("OIDC logins fail without a valid CA. The cluster itself keeps working."),
         tr!(
             "Get the issuer's current CA, and run `banister config set {target} apiserver.oidc-ca-file=@FILE`.",
             target = view.cluster.argument()

@@ -367,7 +367,9 @@ fn compare_versions(view: &View<'_>, etcd: &Membership) {
         if same_minor { Severity::Warn } else { Severity::Block },
         tr!("the members run different versions: {list}", list),
         trs!("An upgrade is probably unfinished. Do not add masters during an upgrade."),
-        trs!("Upgrade all masters to the same version first, one at a time."),
+        trs!(
+            "Upgrade all members to the same version first. If `banister upgrade` was interrupted, repeat that command."
+        ),
     );
 }
 

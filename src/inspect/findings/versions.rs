@@ -1,13 +1,78 @@
-//! Reports versions that are newer than any that banister was tested with.
+//! Reports an unfinished upgrade or reboot, and versions that are newer than any that banister was tested with.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Code, View};
-use crate::remote::{etcd::Version, script::processes::Program};
+use crate::{
+    inspect::{Ready, Severity, drain::Maintenance, kubeadm::CONTROL_PLANE},
+    lang::some_of,
+    remote::{
+        etcd::Version,
+        script::{processes::Program, shell::q},
+    },
+};
 
 /// The newest minor versions in the lab. Their later patch releases count as tested.
 const KUBERNETES: Version = Version(1, 37, u16::MAX);
 const ETCD: Version = Version(3, 7, u16::MAX);
 
+/// It compares only versions, so it also finds an upgrade that someone has begun by hand.
+fn check_unfinished(view: &View<'_>) {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for (node, seen) in view.current() {
+        for pod in CONTROL_PLANE.iter().filter_map(|program| seen.kube.as_ref()?.manifests.pod(*program)) {
+            groups.entry(Version::parse(&pod.version)).or_default().push(format!("{} ({})", pod.component, node.name));
+        }
+    }
+    groups.remove(&None);
+    let is_mixed = groups.len() > 1;
+    let mut kubelets = BTreeSet::new();
+    for node in view.nodes.iter().flat_map(|seen| &seen.nodes).filter(|node| node.ready == Ready::Yes) {
+        kubelets.extend(Version::parse(&node.version));
+        groups.entry(Version::parse(&node.version)).or_default().push(format!("kubelet ({})", node.name));
+    }
+    groups.remove(&None);
+    let Some((Some(newest), _)) = groups.pop_last().filter(|_| !groups.is_empty()) else { return };
+    let older: Vec<_> = groups.into_values().flatten().collect();
+    // Many clusters have always had kubelets of a different patch release than their control plane.
+    let is_usual = !is_mixed && kubelets.iter().all(|own| own.minor() == newest.minor());
+    view.on(None).add(
+        Code::UpgradeUnfinished,
+        if is_usual { Severity::Info } else { Severity::Warn },
+        tr!(
+            "an upgrade to {newest} is unfinished; these components are older: {older}",
+            newest,
+            older = some_of(&older)
+        ),
+        trs!("Kubernetes supports only a limited skew between its components, so they can block the next upgrade."),
+        tr!("Run `banister upgrade {target} {newest}` to complete it.", target = view.cluster.argument(), newest),
+    );
+}
+
+fn check_maintenance(view: &View<'_>) {
+    let held: Vec<_> = view
+        .nodes
+        .iter()
+        .flat_map(|seen| &seen.nodes)
+        .filter_map(|node| Some((node.maintenance?, &node.name)))
+        .collect();
+    let Some((job, first)) = held.first() else { return };
+    let nodes: Vec<_> = held.iter().map(|(_, name)| name).collect();
+    view.on(None).warn(
+        Code::NodeInMaintenance,
+        tr!("`banister {command}` has drained {nodes}, and has not finished", command = job.command(), nodes = some_of(&nodes)),
+        trs!("A node may still be cordoned, or its workloads may not be ready."),
+        tr!(
+            "Unless that command is still running, repeat it. To give up, uncordon each node, and run `kubectl annotate node {node} {annotation}-`.",
+            node = q(first),
+            annotation = Maintenance::ANNOTATION
+        ),
+    );
+}
+
 pub(super) fn check(view: &View<'_>) {
+    check_unfinished(view);
+    check_maintenance(view);
     let kubelets = view.nodes.iter().flat_map(|seen| &seen.nodes).map(|node| node.version.as_str());
     let manifests = view.current().filter_map(|(_, seen)| seen.kube.as_ref()?.manifests.pod(Program::Apiserver));
     report(view, "Kubernetes", KUBERNETES, kubelets.chain(manifests.map(|pod| pod.version.as_str())));

@@ -308,6 +308,12 @@ impl Component {
         (self.program == Program::Apiserver && host.boot > 0).then_some(364 - days)
     }
 
+    /// The seconds for which an apiserver keeps serving after SIGTERM, so that load balancers notice its end.
+    pub fn shutdown_delay(&self) -> u32 {
+        let delay = self.flag("shutdown-delay-duration").and_then(|text| text.parse::<jiff::SignedDuration>().ok());
+        delay.and_then(|delay| u32::try_from(delay.as_secs().min(600)).ok()).unwrap_or(0)
+    }
+
     /// Whether its process can be in a static pod.
     pub fn can_be_static(&self) -> bool {
         match &self.runs {

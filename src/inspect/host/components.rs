@@ -67,6 +67,10 @@ impl Components {
         Ok(Self { all, static_pods })
     }
 
+    pub fn iter(&self) -> impl Iterator<Item = &Component> {
+        self.all.iter()
+    }
+
     /// Treats these programs as not installed.
     pub fn forget(&mut self, programs: &[Program]) {
         self.all.retain(|component| !programs.contains(&component.program));

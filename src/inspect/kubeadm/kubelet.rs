@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// kubelet's default since 1.27.
-const CONTAINERD: &str = "unix:///run/containerd/containerd.sock";
+pub(super) const CONTAINERD: &str = "unix:///run/containerd/containerd.sock";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KubeletSettings {

@@ -4,9 +4,11 @@ use std::net::SocketAddr;
 
 use serde_json::{Value, json};
 
+use super::kubelet::CONTAINERD;
 use crate::{
     formats::{secrets::Masking, yaml},
     inspect::endpoint::ApiMap,
+    remote::etcd::Version,
     remote::{
         Reader,
         kube::{Definition, KubeError, KubeLook},
@@ -71,12 +73,49 @@ impl Settings {
         [&config, &as_flags].iter().all(|text| Masking::Objects.apply(text) == **text).then_some(config)
     }
 
+    /// The configuration from which any kubeadm generates its defaults for a version. It has none of the operator's additions,
+    /// which could contain secrets.
+    pub fn defaults_for(&self, version: Version, api: SocketAddr) -> String {
+        let mut cluster = self.in_version(version, None);
+        for section in ["/apiServer", "/controllerManager", "/scheduler", "/etcd/local"] {
+            if let Some(fields) = cluster.pointer_mut(section).and_then(Value::as_object_mut) {
+                fields.retain(|name, _| !name.starts_with("extra"));
+            }
+        }
+        self.with_init(cluster, api, Some("master"))
+    }
+
+    /// The whole configuration in a different version, as a file for the master with this Node name and runtime.
+    pub fn file_for(
+        &self,
+        version: Version,
+        etcd_tag: Option<&str>,
+        api: SocketAddr,
+        [node, socket]: [&str; 2],
+    ) -> String {
+        self.with_init(self.in_version(version, etcd_tag), api, Some(node)).replacen(CONTAINERD, socket, 1)
+    }
+
+    fn in_version(&self, version: Version, etcd_tag: Option<&str>) -> Value {
+        let mut cluster = self.all.clone();
+        cluster["kubernetesVersion"] = format!("v{version}").into();
+        if let Some(tag) = etcd_tag {
+            cluster["etcd"]["local"]["imageTag"] = tag.into();
+        }
+        cluster
+    }
+
+    /// The tag that the operator has chosen for etcd's image, in place of kubeadm's.
+    pub fn etcd_tag(&self) -> Option<&str> {
+        text(&self.all["etcd"]["local"]["imageTag"])
+    }
+
     fn with_init(&self, cluster: Value, api: SocketAddr, node: Option<&str>) -> String {
         let init = json!({
             "apiVersion": self.api_version, "kind": "InitConfiguration",
             "localAPIEndpoint": { "advertiseAddress": api.ip(), "bindPort": api.port() },
             // Without a socket, kubeadm fails on a host with several container runtimes.
-            "nodeRegistration": { "criSocket": "unix:///run/containerd/containerd.sock", "name": node.unwrap_or_default() },
+            "nodeRegistration": { "criSocket": CONTAINERD, "name": node.unwrap_or_default() },
         });
         [init, cluster].map(|one| serde_yaml::to_string(&one).unwrap_or_default()).join("---\n")
     }

@@ -50,6 +50,8 @@ pub struct Agent {
     pub is_outdated: bool,
     /// Creation time in seconds since the epoch.
     pub created: i64,
+    /// The last start of its container, in seconds since the epoch.
+    pub started: i64,
     /// `resourceVersion` of its creation.
     pub version: u64,
     /// ID of its container; empty while it is stopped.
@@ -69,7 +71,7 @@ impl Agent {
         let (phase, state) = match self.ready {
             None => ("Running", json!({ "waiting": { "reason": "CrashLoopBackOff" } })),
             Some(at) if at > now => ("Pending", json!({ "waiting": { "reason": "ContainerCreating" } })),
-            Some(_) => ("Running", json!({ "running": { "startedAt": rfc3339(self.created) } })),
+            Some(_) => ("Running", json!({ "running": { "startedAt": rfc3339(self.started) } })),
         };
         let ready = self.ready.is_some_and(|at| at <= now);
         let mut value = json!({
@@ -148,6 +150,7 @@ impl Store {
             env: self.agent_env(),
             is_outdated: false,
             created,
+            started: created,
             version: self.version,
             container,
             starts: ready,
@@ -208,6 +211,7 @@ pub fn start_agents(world: &mut World, name: &HostName) {
     for (node, agent) in world.kube.stores.values_mut().flat_map(|s| &mut s.agents) {
         if &agent.host == name && agent.container.is_empty() {
             agent.container = sha256_hex(format!("{} again", agent.uid).as_bytes());
+            agent.started = host.map_or(agent.started, |host| host.epoch_ms() / 1000);
             agent.ready = takes_name(host, node).then_some(ready);
         }
     }

@@ -41,8 +41,8 @@ fn reconcile(world: &mut World, etcd: u64, now: i64) -> Option<()> {
         &pod["spec"]["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]["nodeSelectorTerms"];
     let mut nodes =
         terms.as_array()?.iter().filter_map(|term| store.nodes.get(term["matchFields"][0]["values"][0].as_str()?));
-    let node =
-        nodes.find(|node| !node.unschedulable && node.condition(world)[0] == "True" && leads(world, "kube-scheduler"));
+    // The pod tolerates a cordon.
+    let node = nodes.find(|node| node.condition(world)[0] == "True" && leads(world, "kube-scheduler"));
     let error = node.and_then(|node| world.kube.sandbox_errors.get(&node.host));
     pod["metadata"]["name"] = POD.rsplit('/').next().into();
     pod["metadata"]["namespace"] = "kube-system".into();

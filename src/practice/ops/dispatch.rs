@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     Done, balancer, check_depth, components, container, databases, files, firewall, holders, lock, look, node_setup,
-    package, pods, restore, test_start, timer, tree, users,
+    package, pods, restore, test_start, timer, tree, upkeep, users,
 };
 use crate::{
     cluster::HostName,
@@ -63,6 +63,8 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
         Look::PodTraffic { .. } | Look::Drops | Look::DiskUsage { .. } => Done::out(""),
         Look::KubeadmManifest { .. } => Done::not_there(),
         Look::TestStart(test) => test_start::run(world, host, test),
+        Look::Boot(question) => upkeep::boot(host, question),
+        Look::Upgrade(look) => upkeep::look(world, host, look),
         Look::KubeadmPhases => kube::kubeadm::phases(host),
         Look::NodeSetup { runtime, images } => node_setup::read(world, host, runtime, images),
         Look::EtcdVersion { bin } => look::etcd_version(host, bin),
@@ -152,6 +154,9 @@ fn run_do(world: &mut World, name: &HostName, op: &Do) -> Result<Done, Done> {
             balancer::restore(world, name, path, backup, balancer.as_ref())?;
         }
         Do::SetSysctl { .. } => {}
+        Do::Reboot { shutdown } => upkeep::reboot(world, name, shutdown)?,
+        Do::RunCommand { command } => return Ok(upkeep::run_command(command)),
+        Do::Upgrade { part } => upkeep::run(world, name, part)?,
         Do::Timer { verb, timer } => timer::run(world, name, *verb, timer)?,
         Do::SetNonlocalBind { is_ipv6, is_on } => balancer::set_nonlocal_bind(host, *is_ipv6, *is_on),
         Do::AcquireLock { holder, lease, over } => return lock::acquire(host, holder, *lease, over.as_ref()),

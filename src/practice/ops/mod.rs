@@ -18,6 +18,7 @@ mod restore;
 mod test_start;
 pub mod timer;
 mod tree;
+pub mod upkeep;
 pub(super) mod users;
 
 pub use dispatch::{run, takes, takes_input};

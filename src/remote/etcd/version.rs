@@ -1,7 +1,7 @@
-//! Versions of etcd.
+//! Versions of etcd and Kubernetes.
 
-/// An etcd version, compared by number.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+/// A version, compared by number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Version(pub u16, pub u16, pub u16);
 
 impl Version {
@@ -10,6 +10,12 @@ impl Version {
         let mut parts = text.trim().trim_start_matches('v').splitn(3, '.');
         let mut next = || parts.next()?.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok();
         Some(Self(next()?, next()?, next()?))
+    }
+
+    /// The first release of its minor version.
+    #[must_use]
+    pub fn minor(self) -> Self {
+        Self(self.0, self.1, 0)
     }
 
     /// Learners exist since etcd 3.4.0 (CHANGELOG-3.4).

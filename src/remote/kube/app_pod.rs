@@ -111,6 +111,15 @@ impl AppPod {
         api.list(&format!("/api/v1/namespaces/{}/pods", encoded(namespace)), Self::read).await
     }
 
+    pub async fn all(api: &KubeLook) -> Result<Vec<Self>, KubeError> {
+        api.list("/api/v1/pods", Self::read).await
+    }
+
+    /// The namespace, the kind and the name of its controller.
+    pub fn workload(&self) -> Option<String> {
+        Some(format!("{}/{}", self.id.namespace, self.controller.as_ref()?))
+    }
+
     pub fn is_ready(&self) -> bool {
         self.state == PodState::Ready
     }

@@ -67,6 +67,10 @@ impl Op {
                 let lines = test.files.iter().map(|file| data_encoding::BASE64.encode(file.expose()) + "\n");
                 Some(SecretBytes::new(lines.collect::<String>().into_bytes()))
             }
+            Self::Look(Look::Upgrade(look)) => match &**look {
+                super::UpgradeLook::Trial { arguments, .. } => Some(arguments.clone()),
+                _ => None,
+            },
             Self::Look(_) | Self::Do(_) => None,
         }
     }

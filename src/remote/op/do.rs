@@ -59,6 +59,10 @@ pub enum Do {
     Systemctl { verb: UnitVerb, unit: String },
     /// Stops and disables a unit, and clears its failed state. Always succeeds, because the unit may not exist.
     StopUnit { unit: String },
+    /// Returns before the host goes down.
+    Reboot { shutdown: super::Shutdown },
+    /// Runs a shell command of the operator, which cannot update the packages of Kubernetes, etcd or the runtime by accident.
+    RunCommand { command: String },
     /// Runs `systemctl daemon-reload`.
     DaemonReload,
     /// Sets the static hostname.
@@ -89,6 +93,8 @@ pub enum Do {
     Redirect { old: IpAddr, new: IpAddr, port: u16, is_on: bool },
     /// Installs packages in exactly these versions, if possible without starting their services.
     InstallPackages { manager: Manager, packages: Vec<Package> },
+    /// A part of an upgrade.
+    Upgrade { part: Box<super::UpgradeOp> },
     /// Removes packages if they are installed; keeps their configuration.
     RemovePackages { manager: Manager, packages: Vec<String> },
 
@@ -200,10 +206,15 @@ impl Do {
             | Self::StopPods
             | Self::RemoveImage { .. }
             | Self::KubeadmJoin { .. } => 600,
-            Self::InstallPackages { .. } | Self::RemovePackages { .. } | Self::PullImage { .. } => 1200,
-            Self::PlaceTree { .. } | Self::RestoreTree { .. } | Self::MoveToBackup { .. } | Self::SetAside { .. } => {
-                1800
-            }
+            Self::InstallPackages { .. }
+            | Self::RemovePackages { .. }
+            | Self::PullImage { .. }
+            | Self::Upgrade { .. } => 1200,
+            Self::PlaceTree { .. }
+            | Self::RestoreTree { .. }
+            | Self::MoveToBackup { .. }
+            | Self::SetAside { .. }
+            | Self::RunCommand { .. } => 1800,
             _ => 60,
         }
     }
@@ -245,7 +256,10 @@ impl Do {
                 ["stop", "disable", "reset-failed"].map(|verb| format!("systemctl {verb} {unit}.service")).join(", ")
             }
             Self::Restore { part } => part.summary(),
+            Self::Upgrade { part } => part.summary(),
             Self::Timer { verb, timer } => timer.summary(*verb),
+            Self::Reboot { .. } => trs!("stop the components in their order, and reboot").into(),
+            Self::RunCommand { command } => tr!("run `{command}`", command),
             Self::DaemonReload => "systemctl daemon-reload".into(),
             Self::SetHostname { name } => tr!("set hostname to {name}", name),
             Self::AddUser { name, .. } => tr!("create system user {name}", name),

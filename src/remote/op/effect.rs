@@ -22,6 +22,8 @@ pub enum Service {
     Balancer(PathBuf),
     /// The connections from other hosts.
     Network,
+    /// Everything on it.
+    Host,
 }
 
 /// One effect of an operation on its host.
@@ -130,7 +132,8 @@ impl Do {
             Self::SetHostname { .. } => Effect::Renames,
             Self::RemoveUser { name } | Self::RemoveGroup { name } => Effect::RemovesUser(name.clone()),
             Self::FirewallOn(_) | Self::ClosePorts { .. } | Self::RemoveRules { .. } => Effect::Stops(Service::Network),
-            Self::InstallPackages { .. } => Effect::Installs,
+            Self::Reboot { .. } => Effect::Restarts(Service::Host),
+            Self::InstallPackages { .. } | Self::RunCommand { .. } => Effect::Installs,
             Self::RemovePackages { .. } | Self::RemoveImage { .. } => Effect::Uninstalls,
             Self::SnapshotSave { path, .. } | Self::Link { path, .. } => Effect::writes(path, None),
             Self::EndContainer { container } => Effect::Restarts(Service::Container(container.name.clone())),
@@ -140,6 +143,7 @@ impl Do {
             }
             Self::RestartPod { program, .. } => Effect::Restarts(Service::Pod(*program)),
             Self::Restore { part } => part.effect(),
+            Self::Upgrade { part } => part.effect(),
             Self::StopPods => Effect::Stops(Service::AllPods),
             Self::Systemctl { verb: UnitVerb::Start | UnitVerb::Enable | UnitVerb::ResetFailed, .. }
             | Self::MakeDir { .. }

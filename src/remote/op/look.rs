@@ -22,40 +22,73 @@ pub enum Look {
         programs: Vec<String>,
     },
     /// Prints a file. Exits with status 44 if it does not exist.
-    ReadFile { path: PathBuf },
+    ReadFile {
+        path: PathBuf,
+    },
     /// Like [`Look::ReadFile`], for content that must not be shown or logged.
-    ReadSecret { path: PathBuf },
+    ReadSecret {
+        path: PathBuf,
+    },
     /// Prints one line per path: `type mode user group size mtime sha256 path`. The type is `absent` if the path does
     /// not exist; sha256 is `-` for anything but a file. For a link, all values are those of its target, with `link:`
     /// before the type; `link` alone means a broken link.
-    Stat { paths: Vec<PathBuf> },
+    Stat {
+        paths: Vec<PathBuf>,
+    },
     /// Lists all entries below a directory in the format of [`Look::Stat`]; prints nothing if it does not exist.
-    ListTree { dir: PathBuf },
+    ListTree {
+        dir: PathBuf,
+    },
     /// Like [`Look::Stat`] for `paths`, then like [`Look::ListTree`] for each of the `trees`, in little time: it stops after
     /// [`MOST_ENTRIES`](crate::remote::script::stat::MOST_ENTRIES) and one more, and large files have no sha256.
-    StatSmall { paths: Vec<PathBuf>, trees: Vec<PathBuf> },
+    StatSmall {
+        paths: Vec<PathBuf>,
+        trees: Vec<PathBuf>,
+    },
     /// Lists the names in a directory, one per line; prints nothing if it does not exist.
-    ListDir { dir: PathBuf },
+    ListDir {
+        dir: PathBuf,
+    },
     /// Lists a directory with times, checksums and the targets of links;
     /// [`parse_listing`](crate::remote::script::tree::parse_listing) parses the output. Prints nothing if the directory does not
     /// exist.
-    ListEntries { dir: PathBuf, except: Vec<PathBuf> },
+    ListEntries {
+        dir: PathBuf,
+        except: Vec<PathBuf>,
+    },
     /// Lists the text files below some directories that contain one of the words, one path per line. Skips missing
     /// directories. The words are literal texts, not patterns.
-    FindMentions { roots: Vec<PathBuf>, except: Vec<PathBuf>, words: Vec<String> },
+    FindMentions {
+        roots: Vec<PathBuf>,
+        except: Vec<PathBuf>,
+        words: Vec<String>,
+    },
     /// Prints a directory as a tar stream, with owners, modes, links, times and extended attributes. Leaves out
     /// sockets, pipes, devices and other file systems. Exits with status 44 if the directory does not exist.
-    PackTree { path: PathBuf, except: Vec<PathBuf> },
+    PackTree {
+        path: PathBuf,
+        except: Vec<PathBuf>,
+    },
     /// Prints `ActiveState=…`, `SubState=…`, `MainPID=…`, `NRestarts=…`, `Result=…` and `LoadState=…` from
     /// `systemctl show`, then the answer of `systemctl is-enabled` as `UnitFileState=…`.
-    UnitState { unit: String },
+    UnitState {
+        unit: String,
+    },
     /// Prints the last lines of a unit's journal.
-    UnitLog { unit: String, lines: u32 },
+    UnitLog {
+        unit: String,
+        lines: u32,
+    },
     /// Prints the last lines of a unit's journal, and follows it until the channel closes. Timestamps have the format
     /// `short-iso-precise`, or `short-iso` before systemd 234.
-    FollowLog { unit: String, lines: u32 },
+    FollowLog {
+        unit: String,
+        lines: u32,
+    },
     /// Prints the ports that a running firewalld or ufw does not allow yet, one per line.
-    PortsMissing { ports: Vec<u16> },
+    PortsMissing {
+        ports: Vec<u16>,
+    },
     /// Prints the rules of firewalld and ufw; [`Rules::parse`](crate::remote::script::firewall::Rules::parse) parses them.
     FirewallRules,
     /// Prints the rules of iptables and nftables; [`Filter::parse`](crate::remote::script::filter::Filter::parse) parses them.
@@ -66,87 +99,156 @@ pub enum Look {
     Proxies,
     /// Finds programs with their versions and packages; [`parse_programs`](crate::remote::script::package::parse_programs)
     /// parses the output.
-    FindPrograms { programs: Vec<String> },
+    FindPrograms {
+        programs: Vec<String>,
+    },
     /// Prints `phase=WORDS` for each [`JoinPhase`](super::JoinPhase) that kubeadm can run on its own, then `super-admin=1`
     /// if it creates that kubeconfig. Exits with status 44 if kubeadm is not installed.
     KubeadmPhases,
     /// Sends traffic from some pods of the host; [`parse`](crate::remote::script::traffic::parse) parses the output.
-    PodTraffic { goals: Vec<crate::remote::script::traffic::Goal> },
+    PodTraffic {
+        goals: Vec<crate::remote::script::traffic::Goal>,
+    },
     /// Prints the counters of the iptables rules that drop packets;
     /// [`parse_drops`](crate::remote::script::traffic::parse_drops) parses the output.
     Drops,
     /// Prints the usage of the fullest file system of these directories;
     /// [`parse`](crate::remote::script::disk_usage::parse) parses the output.
-    DiskUsage { dirs: Vec<PathBuf> },
+    DiskUsage {
+        dirs: Vec<PathBuf>,
+    },
     /// Prints the manifest that kubeadm would write, with a dry run in a temporary directory. `config` has no secrets. Exits
     /// with status 44 if kubeadm cannot do that.
-    KubeadmManifest { program: Program, config: String },
+    KubeadmManifest {
+        program: Program,
+        config: String,
+    },
     /// [`parse`](crate::remote::script::probation::parse) parses the output. Exits with status 44 if the process has ended.
     TestStart(Box<super::TestStart>),
+    /// [`HostReader::boot`](crate::remote::HostReader::boot) parses the output.
+    Boot(super::BootQuestion),
+    Upgrade(Box<super::UpgradeLook>),
     /// Prints the objects that kubeadm would create for an add-on. `config` has no secrets. Needs kubeadm 1.25 or later.
-    KubeadmAddon { name: &'static str, config: String },
+    KubeadmAddon {
+        name: &'static str,
+        config: String,
+    },
     /// Prints what kubelet needs of its host, and which of these images the runtime lacks; see
     /// [`crate::remote::script::node_setup`] for the keys.
-    NodeSetup { runtime: Runtime, images: Vec<String> },
+    NodeSetup {
+        runtime: Runtime,
+        images: Vec<String>,
+    },
     /// Prints the output of `etcd --version`. Exits with status 44 if the binary does not exist in the directory `bin`.
-    EtcdVersion { bin: PathBuf },
+    EtcdVersion {
+        bin: PathBuf,
+    },
     /// Runs `snapshot status -w json` with `etcdutl` if it exists in the directory `bin`, else with `etcdctl`. Prints
     /// `{"hash":…,"revision":…,"totalKey":…,"totalSize":…}`.
-    SnapshotStatus { bin: PathBuf, path: PathBuf },
+    SnapshotStatus {
+        bin: PathBuf,
+        path: PathBuf,
+    },
     /// Lists the processes of these programs with their arguments, ports and cgroups;
     /// [`parse_processes`](crate::remote::script::processes::parse_processes) parses the output.
-    Components { programs: Vec<Program> },
+    Components {
+        programs: Vec<Program>,
+    },
     /// Measures for a second what the host and these processes use and wait for, and prints the limits of their cgroups;
     /// [`parse`](crate::remote::script::resources::parse) parses the output.
-    Resources { pids: Vec<u32> },
+    Resources {
+        pids: Vec<u32>,
+    },
     /// Lists the processes that mount or name these files, and those of static pods;
     /// [`parse`](crate::remote::script::holders::parse) parses the output.
-    Holders { files: Vec<PathBuf> },
+    Holders {
+        files: Vec<PathBuf>,
+    },
     /// Prints the home directories of root and of the user who has logged in, one per line.
     Homes,
     /// Prints the users and groups that have one of these names or IDs; [`parse`](crate::remote::script::accounts::parse)
     /// parses the output.
-    Accounts { keys: Vec<String> },
+    Accounts {
+        keys: Vec<String>,
+    },
     /// Prints each user and group that owns `/`, one of the `paths` or an entry of the `trees`, like [`Look::Accounts`].
-    Owners { paths: Vec<PathBuf>, trees: Vec<PathBuf>, except: Vec<PathBuf> },
+    Owners {
+        paths: Vec<PathBuf>,
+        trees: Vec<PathBuf>,
+        except: Vec<PathBuf>,
+    },
     /// Prints the state of a container and its view of a host file that is mounted into it;
     /// [`ContainerState::parse`](crate::remote::ContainerState::parse) parses the output.
-    ContainerState { container: String, file: PathBuf },
+    ContainerState {
+        container: String,
+        file: PathBuf,
+    },
     /// Prints the value of an environment variable of a container. Exits with status 44 if the container or the
     /// variable does not exist. The id of the container has no prefix of the runtime (`docker://`).
-    ContainerEnv { container: String, variable: String },
+    ContainerEnv {
+        container: String,
+        variable: String,
+    },
     /// Prints the last log lines of a container.
-    ContainerLog { container: String, lines: u32 },
+    ContainerLog {
+        container: String,
+        lines: u32,
+    },
     /// Prints whether a container of a static pod runs. If it does not, or with `also_running`, prints the logs of its last
     /// two starts; [`parse`](crate::remote::script::pod_log::parse) parses the output.
-    PodLog { container: StaticContainer, also_running: bool },
+    PodLog {
+        container: StaticContainer,
+        also_running: bool,
+    },
     /// Prints the last log lines of static pods, and follows them until the channel closes or a container is replaced.
     /// The components are names in `kube-system`, such as `kube-apiserver`. Prints a `file COMPONENT PATH` line for each
     /// log file, then log lines in the format of the runtime (docker's JSON or the CRI's), with `==> PATH <==` before
     /// lines of another file, as `tail` does. Exits with status 44 if none of the containers runs.
-    FollowPods { components: Vec<String>, lines: u32 },
+    FollowPods {
+        components: Vec<String>,
+        lines: u32,
+    },
     /// Prints the parts of etcd's database file that have the addresses of members and nodes, one per line. A newline in
     /// the file becomes the byte 1. Exits with status 44 if the file does not exist.
-    StoredHosts { database: PathBuf },
+    StoredHosts {
+        database: PathBuf,
+    },
     /// Prints the first bytes of the write-ahead log in etcd's data directory, in hex;
     /// [`StoredMember::parse`](crate::remote::etcd::wal::StoredMember::parse) parses them. Exits with status 44 if the
     /// directory has no data.
-    StoredMember { data: PathBuf, wal: Option<PathBuf> },
+    StoredMember {
+        data: PathBuf,
+        wal: Option<PathBuf>,
+    },
     /// Lists the database in etcd's directory `data`, the `named` files, and the databases and snapshots in `backups` and in
     /// other usual places; [`parse`](crate::remote::script::databases::parse) parses the output.
-    FindDatabases { data: PathBuf, backups: PathBuf, named: Vec<PathBuf> },
+    FindDatabases {
+        data: PathBuf,
+        backups: PathBuf,
+        named: Vec<PathBuf>,
+    },
     /// Prints these bytes of a file, which can be secret. Exits with status 44 if it does not exist.
-    ReadParts { path: PathBuf, parts: Vec<std::ops::Range<u64>> },
+    ReadParts {
+        path: PathBuf,
+        parts: Vec<std::ops::Range<u64>>,
+    },
     /// Prints the addresses that the host announces, as `INTERFACE ADDRESS/PREFIX` lines.
     Addresses,
     /// Lets haproxy or keepalived test its files. Prints nothing if they pass, or else a checksum of the complaints:
     /// keepalived also fails for warnings that it runs with.
-    BalancerComplaints { balancer: Balancer },
+    BalancerComplaints {
+        balancer: Balancer,
+    },
     /// Prints the addresses of a host name, one per line; prints nothing if it has none.
-    Resolve { name: String },
+    Resolve {
+        name: String,
+    },
     /// Runs several operations that need no time; [`split`](crate::remote::script::shell::split) finds their answers. The mark is
     /// a word that no host knows before.
-    Several { looks: Vec<Look>, mark: String },
+    Several {
+        looks: Vec<Look>,
+        mark: String,
+    },
     /// Does nothing, but only succeeds when no earlier command still changes something on the host.
     Idle,
 }
@@ -164,6 +266,8 @@ impl Look {
             | Self::KubeadmAddon { .. }
             | Self::KubeadmManifest { .. }
             | Self::TestStart(_)
+            | Self::Boot(_)
+            | Self::Upgrade(_)
             | Self::DiskUsage { .. }
             | Self::Several { .. }
             | Self::Idle => 60,
@@ -209,6 +313,8 @@ impl Look {
                 tr!("print the manifest that kubeadm generates for {name}", name = program.name())
             }
             Self::TestStart(test) => tr!("test the settings with a temporary {name}", name = test.program.name()),
+            Self::Upgrade(look) => look.summary(),
+            Self::Boot(_) => trs!("read what starts at boot").into(),
             Self::PodTraffic { .. } => trs!("send test traffic from pods").into(),
             Self::DiskUsage { dirs } => tr!("measure the disk usage of {dirs}", dirs = list(dirs)),
             Self::KubeadmPhases => trs!("list the phases that kubeadm supports").into(),

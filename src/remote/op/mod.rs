@@ -6,6 +6,7 @@
 mod any;
 mod arguments;
 mod balancer;
+mod boot;
 mod content;
 mod r#do;
 mod effect;
@@ -15,11 +16,13 @@ mod put;
 mod restore;
 mod security;
 mod sysctl;
+mod upgrade;
 mod words;
 
 pub use any::Op;
 pub use arguments::{EtcdctlAccess, JoinPhase, Owner, Runtime, UnitVerb};
 pub use balancer::{Balancer, ConfPath, Starter};
+pub use boot::{BootQuestion, Shutdown, Stop};
 pub use content::{Content, SecretBytes, sha256_of};
 pub use r#do::Do;
 pub use effect::{Effect, Service};
@@ -31,3 +34,4 @@ pub(super) use words::list;
 
 pub use crate::pki::{hex, sha256_hex};
 pub use sysctl::Sysctl;
+pub use upgrade::{Stage, UpgradeLook, UpgradeOp};

@@ -3,6 +3,7 @@
 
 pub mod accounts;
 pub mod balancer;
+pub mod boot;
 mod builder;
 pub mod container;
 pub mod databases;
@@ -35,6 +36,7 @@ pub(crate) mod testing;
 pub mod traffic;
 pub mod tree;
 pub mod unit;
+pub mod upgrade;
 
 use builder::as_words;
 pub(super) use builder::{Script, script};

@@ -76,7 +76,7 @@ impl Programs {
 }
 
 pub fn find(programs: &[String]) -> String {
-    script!("find-programs.sh").args(programs).render()
+    script!("lib/package-of.sh", "find-programs.sh").args(programs).render()
 }
 
 pub fn install(manager: Manager, packages: &[Package]) -> String {

@@ -45,6 +45,9 @@ macro_rules! every_variant {
 
 type Samples = Vec<(&'static str, String, Vec<String>)>;
 
+const STAGE: crate::remote::op::Stage =
+    crate::remote::op::Stage { is_etcd: false, version: crate::remote::etcd::Version(1, 36, 3) };
+
 /// A word that needs quotes.
 fn word() -> String {
     "it's a word".into()
@@ -122,6 +125,12 @@ impl Setup {
                    PodTraffic { goals: vec![super::traffic::Goal { address: [10, 96, 0, 10].into(), port: 53, packet: vec![0, 1] }] },
                    Drops,
                    DiskUsage { dirs: vec!["/var/lib/kubelet".into()] },
+                   Upgrade(Box::new(if self.is_full {
+                       crate::remote::op::UpgradeLook::Offered { minors: vec![36] }
+                   } else {
+                       crate::remote::op::UpgradeLook::Kubeadm { stage: STAGE, is_exact: true, manifest: None, config: word() }
+                   })),
+                   Boot(crate::remote::op::BootQuestion { units: vec![word()], dirs: vec![path("dir")], lists_updates: self.is_full }),
                    TestStart(Box::new(crate::remote::op::TestStart {
                        program: Program::Scheduler,
                        pid: 7,
@@ -213,6 +222,20 @@ impl Setup {
             RestartPod { manifest: path("manifest"), program: self.program, seconds: 2 },
             UnparkManifest { manifest: path("manifest") },
             StopPods,
+            Upgrade {
+                part: Box::new(if self.is_full {
+                    crate::remote::op::UpgradeOp::Fetch { stage: STAGE, programs: vec!["kubeadm".into()] }
+                } else {
+                    crate::remote::op::UpgradeOp::Install { stage: STAGE, target: path("kubelet"), tools: Vec::new() }
+                }),
+            },
+            Reboot {
+                shutdown: crate::remote::op::Shutdown {
+                    round: 7,
+                    stops: vec![crate::remote::op::Stop { program: self.program, unit: self.optional(word()), grace: 3 }],
+                },
+            },
+            RunCommand { command: "true".into() },
             PullImage { runtime: self.runtime(), image: word() },
             RemoveImage { runtime: self.runtime(), image: word() },
             KubeadmJoin { phase: JoinPhase::Certificates, config: path("file") },

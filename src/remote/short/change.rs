@@ -116,6 +116,9 @@ impl Do {
                 let verb = if *is_on { "-I" } else { "-D" };
                 format!("{} -t nat {verb} {}", redirect::tool(*old), redirect::rule(*old, *new, *port))
             }
+            Self::Upgrade { part } => part.short(),
+            Self::Reboot { .. } => "systemctl reboot".into(),
+            Self::RunCommand { command } => command.clone(),
             Self::SetNonlocalBind { .. } | Self::SetSysctl { .. } => self.summary(),
             Self::Timer { .. } | Self::AcquireLock { .. } | Self::RenewLock { .. } | Self::ReleaseLock { .. } => {
                 return Vec::new();

@@ -44,6 +44,8 @@ impl Look {
             }
             Self::TestStart(test) => format!("unshare --net /proc/{}/exe {}", test.pid, words(&test.arguments)),
             Self::PodTraffic { .. } => "sysctl net.ipv4.ip_forward; ip route; ip netns".into(),
+            Self::Boot(_) => "systemctl list-dependencies; findmnt --verify".into(),
+            Self::Upgrade(look) => look.short(),
             Self::Drops => "iptables-save -c | grep -E 'DROP|REJECT'".into(),
             Self::DiskUsage { .. } => "df -h; df -i".into(),
             Self::KubeadmPhases => "kubeadm join phase --help".into(),

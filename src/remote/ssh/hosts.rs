@@ -129,6 +129,10 @@ fn until_closed(op: &Op) -> bool {
 
 #[async_trait]
 impl Remote for SshRemote {
+    fn allow_login(&self, host: &HostName) {
+        self.endpoint(host).iter().for_each(|endpoint| endpoint.forget_refusal());
+    }
+
     fn add_host(&self, node: &Node) {
         if self.endpoint(&node.name).is_err() {
             let endpoint = Endpoint::new(node.name.clone(), Some(node.address), self.shared.all.clone(), None, 0);

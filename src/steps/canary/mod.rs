@@ -3,4 +3,6 @@
 mod place;
 mod step;
 
+pub(super) use place::in_maintenance;
+pub(super) use step::OBSTACLES;
 pub use step::{ABOUT, Canary};

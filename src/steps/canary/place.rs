@@ -24,6 +24,20 @@ pub(super) async fn choose(cx: &Ctx, api: &KubeLook) -> Result<CanaryPlace, &'st
         return Err(trs!("every Node is cordoned, tainted or not Ready"));
     }
     prefer_live_workers(cx, &mut nodes);
+    among(cx, api, nodes).await
+}
+
+/// The place for a test of nodes that are in maintenance. `None` if their taints keep pods away, or if they have no image.
+pub(in crate::steps) async fn in_maintenance(
+    cx: &Ctx,
+    api: &KubeLook,
+    mut nodes: Vec<&NodeSeen>,
+) -> Option<CanaryPlace> {
+    nodes.retain(|node| has_usual_taints(node));
+    among(cx, api, nodes).await.ok()
+}
+
+async fn among(cx: &Ctx, api: &KubeLook, mut nodes: Vec<&NodeSeen>) -> Result<CanaryPlace, &'static str> {
     nodes.truncate(NODES);
     let reads: Vec<_> = nodes.iter().map(|node| sandbox_image(cx, api, node)).collect();
     let images = join_all(reads).await;
@@ -32,13 +46,17 @@ pub(super) async fn choose(cx: &Ctx, api: &KubeLook) -> Result<CanaryPlace, &'st
     Ok(CanaryPlace { nodes: having.map(|(node, _)| node.name.clone()).collect(), image: image.clone() })
 }
 
-/// The controller-manager has to remove Kubernetes's own taints from a Ready Node, so those are part of the test.
 fn takes_pods(node: &NodeSeen) -> bool {
+    node.ready == Ready::Yes && !node.unschedulable && has_usual_taints(node)
+}
+
+/// The controller-manager has to remove Kubernetes's own taints from a Ready Node, so those are part of the test.
+fn has_usual_taints(node: &NodeSeen) -> bool {
     let is_no_obstacle = |taint: &String| {
         let key = taint.split(['=', ':']).next().unwrap_or_default();
         taint.ends_with(":PreferNoSchedule") || key.starts_with("node.kubernetes.io/") || MASTER_TAINTS.contains(&key)
     };
-    node.ready == Ready::Yes && !node.unschedulable && node.taints.iter().all(is_no_obstacle)
+    node.taints.iter().all(is_no_obstacle)
 }
 
 /// A worker stays Ready for a while without its kubelet. That of a master may have been started by the run.

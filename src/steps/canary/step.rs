@@ -32,7 +32,7 @@ pub enum State {
 }
 
 /// The faults with which no new pod may start.
-const OBSTACLES: [Code; 6] = [
+pub(in crate::steps) const OBSTACLES: [Code; 6] = [
     Code::NodePodsStuck,
     Code::CniPluginMissing,
     Code::ComponentForbidden,

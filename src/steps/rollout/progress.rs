@@ -130,7 +130,7 @@ impl HostProgress {
                 }
             }
         }
-        if order == Order::OnProbation {
+        if order != Order::WriteAllThenRestart {
             restarts.add_dependent_apiserver(&processes);
         }
         Ok(Self { files, restarts, unconfirmed })

@@ -9,7 +9,7 @@ use crate::{
     actions::{
         batch::Batch,
         conditions::{ApiserverHealthy, SETTLES},
-        detour::Detour,
+        detour::{BeginDetours, Detour},
         recycle::{AtOnce, Outdated, Recycle, RecycleLeaders},
         restart::{Daemon, RestartIdle},
         restart_in_pod::RestartInPod,
@@ -128,13 +128,12 @@ impl HostRestarts {
         // The apiserver ends first, so that its clients move on instead of waiting for its etcd.
         components.sort_by_key(|one| one.program != Program::Apiserver);
         let apiserver = Some(components.first()?).filter(|one| one.program == Program::Apiserver);
-        let delay = apiserver.and_then(|one| one.flag("shutdown-delay-duration")?.parse::<jiff::SignedDuration>().ok());
         let serves = apiserver.is_some_and(|one| one.is_listening()) && cx.answering().count() > 1;
         Some(Recycle {
             host: node.name.to_string(),
             parts: components.iter().filter_map(|one| Part::of(one, cx.layout(node).kube.kubelet_unit())).collect(),
             outdated,
-            delay: delay.and_then(|delay| u32::try_from(delay.as_secs().min(600)).ok()).unwrap_or(0),
+            delay: apiserver.map_or(0, |one| one.shutdown_delay()),
             api: apiserver.map(|_| cx.api_at(node)),
             detours: if serves {
                 Detour::around(&cx.observed.balancers, &node.name, cx.cluster.api_port(node))
@@ -142,6 +141,16 @@ impl HostRestarts {
                 Vec::new()
             },
         })
+    }
+
+    /// Begins the detours before kubelet gets a reason to stop the static pod of one of these programs. Requests would otherwise
+    /// hang or fail. The restart of the apiserver ends the detours.
+    pub(in crate::steps) fn avoid_pods(&self, cx: &Ctx, programs: &[Program], plan: &mut Plan) {
+        let restart = self.recycle_outdated(cx, &SERVERS).filter(|_| self.of(programs).into_iter().any(is_pod));
+        let detours: Vec<_> = restart.into_iter().flat_map(|one| one.detours).filter(Detour::pauses_server).collect();
+        if !detours.is_empty() {
+            plan.add(BeginDetours(detours));
+        }
     }
 
     fn recycle_outdated(&self, cx: &Ctx, programs: &[Program]) -> Option<Recycle> {
@@ -166,6 +175,16 @@ impl HostRestarts {
         }
         for daemon in self.others().filter_map(|one| cx.daemon(&self.node, one)) {
             plan.restart(&daemon);
+        }
+    }
+
+    /// Restarts a unit, whichever process it has by then, and waits until it works.
+    pub(in crate::steps) fn of_any_process(cx: &Ctx, node: &Node, unit: &Component, plan: &mut Plan) {
+        let restart = Self::with(node, [unit]).recycle(cx, &[unit.program], Outdated::AllBut(Vec::new()));
+        match (restart.filter(|_| unit.program != Program::Proxy), cx.daemon(node, unit)) {
+            (Some(restart), _) => plan.add(restart),
+            (None, Some(daemon)) => plan.restart(&daemon),
+            (None, None) => {}
         }
     }
 

@@ -171,6 +171,9 @@ impl Progress {
                 .filter(|host| host.has_outdated_kubelet())
                 .filter_map(|host| cx.node_of(&host.node))
                 .collect();
+            for (host, _) in group.iter().filter(|(host, _)| !host.files.is_empty()) {
+                host.restarts.avoid_pods(cx, &[Program::Etcd], plan);
+            }
             if self.rollout.order == Order::OnProbation {
                 let batch = group.iter().map(|one| OnHost { host: one.1.host.clone(), changes: vec![one] });
                 plan.batch(batch.collect(), |plan, (host, writes)| self.plan_probation(cx, host, writes, plan));

@@ -73,6 +73,8 @@ fn there_are_enough_questions_and_both_languages_ask_the_same() {
         "config.verify",
         "config.adopted",
         "encryption.verify",
+        "upgrade.trial",
+        "upgrade.verify",
     ];
     for kind in crate::procedures::catalog::kinds().iter().map(|about| &about.kind).filter(|k| !silent.contains(k)) {
         assert!(!steps[*kind].questions.is_empty(), "no question at {kind}");

@@ -4,7 +4,7 @@ use banister::{
     cluster::HostName,
     remote::{
         Content, Do, Look, Op, Program, Put,
-        op::{Owner, RollbackTimer, Sysctl, TestStart, TimerVerb},
+        op::{BootQuestion, Owner, RollbackTimer, Shutdown, Sysctl, TestStart, TimerVerb, UpgradeLook},
         script::{
             firewall::{Protections, Rule},
             lock::{Holder, Over, PATH},
@@ -27,6 +27,7 @@ pub async fn all(twin: &mut Twin) {
     redirects(twin).await;
     resources(twin).await;
     rollback_timer(twin).await;
+    upkeep(twin).await;
     lock(twin).await;
 }
 
@@ -240,4 +241,27 @@ async fn lock(twin: &mut Twin) {
     }
     twin.op("nothing is left", "master01", Look::Stat { paths: vec![PATH.into()] }).await;
     twin.op("no command runs", "master01", Look::Idle).await;
+}
+
+/// A host that has rebooted in a round does not reboot again. `tests/lab/upkeep` has the real reboots and upgrades.
+async fn upkeep(twin: &mut Twin) {
+    let path = std::path::PathBuf::from(Shutdown::RECORD);
+    let dir = path.parent().expect("a directory").into();
+    let rebooted = |side: super::twin::Side| async move {
+        let boot = side.reader().on(&HostName::new("master01")).boot(BootQuestion::default()).await.expect("an answer");
+        format!("{:?}", [7, 8].map(|round| boot.rebooted_in(round)))
+    };
+    twin.tried(Look::Boot(BootQuestion::default()));
+    twin.both("master01: no reboot yet", rebooted).await;
+    twin.op("the directory of the record", "master01", Do::MakeDir { path: dir, mode: 0o700, owner: Owner::root() })
+        .await;
+    let content = Content::Text("7 earlier 100\n".into());
+    let record = Put::WriteFile { path: path.clone(), content, mode: 0o600, owner: Owner::root(), backup: None };
+    twin.op("the record of an earlier boot", "master01", record).await;
+    twin.both("master01: a reboot in one round", rebooted).await;
+    twin.op("no second reboot", "master01", Do::Reboot { shutdown: Shutdown { round: 7, stops: Vec::new() } }).await;
+    twin.op("the record is removed", "master01", Do::RemoveFiles { paths: vec![path] }).await;
+    twin.op("a failing command", "master01", Do::RunCommand { command: "false".into() }).await;
+    twin.op("the kind of packages", "master01", Look::Upgrade(Box::new(UpgradeLook::Versions { pids: Vec::new() })))
+        .await;
 }

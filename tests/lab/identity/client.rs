@@ -1,6 +1,7 @@
 //! A client outside the cluster that creates ConfigMaps through the virtual IP. Each attempt makes a full TLS handshake.
 
 use std::{
+    collections::BTreeSet,
     io::{self, Read as _, Write as _},
     net::{SocketAddr, TcpStream},
     sync::{Arc, Mutex, Weak},
@@ -16,7 +17,7 @@ use rustls::{
 };
 use serde_json::json;
 
-use super::credentials::Kubeconfig;
+use super::{credentials::Kubeconfig, story::Story};
 use crate::hosts::{Lab, say, text, wait_for};
 
 const ENDPOINT: &str = "api.example.com";
@@ -49,6 +50,18 @@ impl Client {
         client
     }
 
+    pub fn of_admin(lab: &Lab) -> Self {
+        Self::start(lab, &Kubeconfig::parse(&lab.on("master01", "cat /etc/kubernetes/admin.conf")))
+    }
+
+    /// Stops the client. All its acknowledged writes must be stored.
+    pub fn assert_nothing_lost(self, story: &Story) {
+        let acknowledged = self.end();
+        let listed = story.kubectl("k get configmaps -o 'jsonpath={.items[*].metadata.name}'");
+        let stored: BTreeSet<_> = listed.split_whitespace().collect();
+        assert_eq!(acknowledged.iter().find(|name| !stored.contains(name.as_str())), None);
+    }
+
     pub fn install(&self, config: &Kubeconfig) {
         self.0.lock().unwrap().tls = tls(config);
     }
@@ -59,6 +72,11 @@ impl Client {
             let state = self.0.lock().unwrap();
             if state.acknowledged.len() >= goal { Ok(()) } else { Err(format!("{:?}", state.errors.last())) }
         });
+    }
+
+    /// The errors of the attempts that have failed so far.
+    pub fn failures(&self) -> Vec<String> {
+        self.0.lock().unwrap().errors.clone()
     }
 
     /// Stops after some more writes. Returns the names of the ConfigMaps that were acknowledged.

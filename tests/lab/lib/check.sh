@@ -190,7 +190,7 @@ cmd_check() {
 
 # What `kubectl get nodes` says of masters and workers: role, whether cordoned, taints.
 check_nodes() {
-  local host nodes want domain=.$LAB_DOMAIN worker='node cordoned=false -'
+  local host nodes want version domain=.$LAB_DOMAIN worker='node cordoned=false -'
   local master='master cordoned=true node-role.kubernetes.io/master:NoSchedule,node.kubernetes.io/unschedulable:NoSchedule'
   if ((LAB_KUBEADM)); then
     local old=node-role.kubernetes.io/master:NoSchedule new=node-role.kubernetes.io/control-plane:NoSchedule
@@ -200,13 +200,14 @@ check_nodes() {
     [[ $LAB_INSTALLER != kubeasz ]] || master='- cordoned=true node.kubernetes.io/unschedulable:NoSchedule'
   fi
   nodes=$(lab_kubectl get nodes -o json) || nodes='{"items":[]}'
+  version=$(expected_version)
   check 'nodes' "$(jq -r '.items[].metadata.name' <<<"$nodes" | short_names | sorted)" \
     "$(for host in $CHECK_MASTERS $LAB_WORKERS; do echo "$host$domain"; done | sorted)"
   while IFS=$'\t' read -r host ready kubelet address role cordoned taints; do
     want=$master
     [[ " $LAB_WORKERS " != *" ${host%%.*} "* ]] || want=$worker
     check "node $host" "$ready $kubelet $address $role cordoned=$cordoned $taints" \
-      "Ready=True v$LAB_KUBE_VERSION $(address_of "${host%%.*}") $want"
+      "Ready=True v$version $(address_of "${host%%.*}") $want"
   done < <(jq -r '.items[] | [
       .metadata.name,
       ("Ready=" + (.status.conditions[] | select(.type == "Ready") | .status)),

@@ -329,6 +329,16 @@ role_of() {
   fi
 }
 
+# seed_power ROOT: Docker restarts a host unless it exits with code 0. systemd exits with 129 for a reboot, but with 130 for a
+# poweroff or a halt, so these two must exit with 0 instead.
+seed_power() {
+  local unit
+  for unit in poweroff halt; do
+    printf '[Unit]\nSuccessAction=exit-force\nSuccessActionExitStatus=0\n[Service]\nType=oneshot\nExecStart=\n' |
+      install -D -m 644 /dev/stdin "$1/usr/lib/systemd/system/systemd-$unit.service.d/lab.conf"
+  done
+}
+
 # What a host finds under /lab at its first start: its keys, its name, and a script that lays its files out.
 start_host() {
   local host=$1 seed=$LAB_STATE/seeds/$1/lab role other own=$1 said
@@ -371,6 +381,8 @@ start_host() {
     ((!UP_KUBE)) || options+=(--cpu-shares "${KUBE_SHARES[$role]}")
     options+=(--volume "$volume:/var/lib/docker")
   fi
+  seed_power "$seed/root"
+  options+=(--restart on-failure)
   # Docker warns that forwarding is off, which is meant: nothing leaves the lab's network.
   said=$(in_docker create --name "$LAB_NAME-$host" --hostname "$own" --label "banister.lab=$LAB_NAME" --network "$LAB_NETWORK" \
     --ip "${ADDRESS[$host]}" "${options[@]}" "$image" 2>&1) || die "$host: $said"

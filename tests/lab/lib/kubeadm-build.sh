@@ -11,13 +11,15 @@ KUBEADM_CRI_TOOLS=1.34.0
 kubeadm_release() {
   case $1 in
     1.20) echo "$KUBE_VERSION" 3.4.23 ;;
+    1.21) echo 1.21.2 3.4.23 ;;
     1.24) echo 1.24.3 3.5.16 ;;
     1.29) echo 1.29.4 3.5.16 ;;
+    1.34.0) echo 1.34.0 "$KUBEADM_ETCD" ;;
     1.33) echo 1.33.4 3.5.16 ;;
     1.34) echo 1.34.3 "$KUBEADM_ETCD" ;;
     "${KUBEADM_VERSION%.*}") echo "$KUBEADM_VERSION" "$KUBEADM_ETCD" ;;
     1.37) echo 1.37.3 3.7.5 ;;
-    *) die "Kubernetes $1 is not available: use 1.20, 1.24, 1.29, 1.33, 1.34, ${KUBEADM_VERSION%.*} or 1.37" ;;
+    *) die "Kubernetes $1 is not available: use 1.20, 1.21, 1.24, 1.29, 1.33, 1.34.0, 1.34, ${KUBEADM_VERSION%.*} or 1.37" ;;
   esac
 }
 

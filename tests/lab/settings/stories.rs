@@ -1,30 +1,11 @@
 //! The stories and their parts. `BANISTER_LAB_PARTS` runs them one at a time. No part can follow `join`.
 
-use std::collections::BTreeSet;
-
 use super::{adoption, changes, encryption, presets};
 use crate::{
-    hosts::{Lab, say},
-    identity::{client::Client, credentials::Kubeconfig, ending, story::Story},
-    parts,
+    hosts::Lab,
+    identity::ending,
+    parts::{self, Part, part},
 };
-
-struct Part {
-    name: &'static str,
-    tell: fn(&Story),
-    /// Whether a client of the virtual IP writes during it.
-    has_client: bool,
-}
-
-const fn part(name: &'static str, tell: fn(&Story)) -> Part {
-    Part { name, tell, has_client: false }
-}
-
-impl Part {
-    const fn with_client(self) -> Self {
-        Self { has_client: true, ..self }
-    }
-}
 
 const REFUSED: Part = part("refused", changes::mistakes_change_nothing);
 const ONE: Part = part("one", changes::a_flag_is_set_and_removed);
@@ -47,20 +28,7 @@ const REBOOT: Part = part("reboot", |story| {
 const JOIN: Part = part("join", changes::a_new_master_has_the_settings);
 
 fn tell(layout: &[&str], all: &[Part]) {
-    let (lab, parts) = parts::select(all, |part| part.name, || Lab::fresh(layout));
-    let story = Story::on(lab);
-    for part in parts {
-        say(format!("=== {}", part.name));
-        let admin = || Kubeconfig::parse(&story.lab.on("master01", "cat /etc/kubernetes/admin.conf"));
-        let client = part.has_client.then(|| Client::start(&story.lab, &admin()));
-        (part.tell)(&story);
-        if let Some(client) = client {
-            let acknowledged = client.end();
-            let listed = story.kubectl("k get configmaps -o 'jsonpath={.items[*].metadata.name}'");
-            let stored: BTreeSet<_> = listed.split_whitespace().collect();
-            assert_eq!(acknowledged.iter().find(|name| !stored.contains(name.as_str())), None);
-        }
-    }
+    parts::tell(all, || Lab::fresh(layout));
 }
 
 #[test]

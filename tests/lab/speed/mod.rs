@@ -13,8 +13,9 @@ mod ratio;
 mod renew;
 mod replace;
 mod restore;
+mod upgrade;
 
-pub const BENCHMARKS: [(&str, fn()); 10] = [
+pub const BENCHMARKS: [(&str, fn()); 11] = [
     ("speed::add::three_masters_become_five", add::three_masters_become_five),
     ("speed::add::the_same_with_the_default_grace_period", add::the_same_with_the_default_grace_period),
     ("speed::ansible::a_hundred_hosts_beside_ansible", ansible::a_hundred_hosts_beside_ansible),
@@ -28,4 +29,5 @@ pub const BENCHMARKS: [(&str, fn()); 10] = [
     ("speed::renew::a_renewal_is_undone", renew::a_renewal_is_undone),
     ("speed::replace::a_dead_master_is_replaced", replace::a_dead_master_is_replaced),
     ("speed::restore::a_restore_beside_a_script", restore::a_restore_beside_a_script),
+    ("speed::upgrade::a_minor_upgrade_beside_a_script", upgrade::a_minor_upgrade_beside_a_script),
 ];

@@ -69,7 +69,7 @@ fn timers(outage: &Outage) -> usize {
 }
 
 /// Waits until every rollback timer has fired, and its host has recovered.
-async fn let_timers_fire(outage: &Outage) {
+pub async fn let_timers_fire(outage: &Outage) {
     tokio::time::sleep(Duration::from_secs(181)).await;
     outage.desk.rest().await;
     assert_eq!(timers(outage), 0);

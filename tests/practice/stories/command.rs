@@ -33,7 +33,7 @@ use banister::{
     procedures::Restore,
     procedures::Task,
     procedures::Undo,
-    procedures::{Adopt, Defrag, Encrypt, Extend, Masters, Repair, Rotate, Sans},
+    procedures::{Adopt, Defrag, Encrypt, Extend, Masters, Reboot, Repair, Rotate, Sans},
     remote::script::lock::Lock,
     steps::{clients::balancer, settings::adopt::Disputes},
 };
@@ -45,7 +45,7 @@ use super::{
     judge::{self, Broken, Vitals, Wrong},
 };
 use crate::practice::restore::referee::{Referee, forgotten};
-use crate::practice::{others, settings};
+use crate::practice::{others, settings, upkeep};
 
 /// No command takes so long, even if several waits time out.
 const ENDLESS: Duration = Duration::from_hours(3);
@@ -194,6 +194,8 @@ impl Attendant {
             Verb::Config(Config::Preset(preset)) => settings::preset(preset, "").into(),
             Verb::Config(Config::Adopt) => Adopt(Disputes::PerHost).into(),
             Verb::Encryption(wanted) => Encrypt(wanted).into(),
+            Verb::Reboot => Reboot::default().into(),
+            Verb::Upgrade => upkeep::to(upkeep::PATCH).into(),
         };
         let stop_after = if let End::AfterPhase(phase) = self.command.end { Some(phase) } else { None };
         let task = Task { goal, stop_after };

@@ -75,6 +75,9 @@ pub enum Verb {
     Transition(Transition),
     Config(Config),
     Encryption(Wanted),
+    Reboot,
+    /// To the newest patch release.
+    Upgrade,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -198,6 +201,8 @@ impl Verb {
             Self::Transition(_) => "transition",
             Self::Config(_) => "config",
             Self::Encryption(_) => "encryption",
+            Self::Reboot => "reboot",
+            Self::Upgrade => "upgrade",
         }
     }
 }
@@ -233,7 +238,7 @@ impl fmt::Display for Command {
             Verb::Transition(which) => write!(f, " {which:?}")?,
             Verb::Config(which) => write!(f, " {which:?}")?,
             Verb::Encryption(which) => write!(f, " {which:?}")?,
-            Verb::Backup { keep: None } | Verb::Defrag | Verb::Undo => {}
+            Verb::Backup { keep: None } | Verb::Defrag | Verb::Undo | Verb::Reboot | Verb::Upgrade => {}
         }
         if self.style != Style::Flags {
             write!(f, ", at the screen")?;

@@ -63,6 +63,9 @@ pub fn story(seed: u64) -> Story {
     if seed % 32 == 10 {
         return Story { shape, events: author.settings() };
     }
+    if seed % 32 == 26 {
+        return Story { shape, events: author.upkeep() };
+    }
     let mut events: Vec<_> = (0..length).map(|_| author.event()).collect();
     if seed % 4 == 1 {
         author.fill_etcd(&mut events);
@@ -268,6 +271,26 @@ impl Author {
         events
     }
 
+    /// Reboots and an upgrade. Each may be interrupted, and a master may die or the timers may fire before it is repeated.
+    fn upkeep(&mut self) -> Vec<Event> {
+        let which = Which::First;
+        let change = |change| Event::Change(which, change);
+        let mut events: Vec<_> = (0..self.dice.below(2)).map(|_| self.event()).collect();
+        let mut all = vec![Verb::Reboot];
+        all.insert(self.dice.below(2), Verb::Upgrade);
+        for verb in all {
+            let master = Master(1 + self.dice.below(self.shape.masters));
+            events.push(self.command(which, verb.clone()));
+            match self.dice.below(4) {
+                0 => events.extend([Change::Dies(master), Change::Returns(master)].map(change)),
+                1 => events.push(change(Change::TimersFire)),
+                _ => {}
+            }
+            events.push(Event::uninterrupted(which, verb));
+        }
+        events
+    }
+
     /// The second command continues the first one, or has nothing to do.
     fn fill_etcd(&mut self, events: &mut Vec<Event>) {
         let at = self.dice.below(events.len());
@@ -452,7 +475,7 @@ impl Author {
                     guess.finish();
                 }
             }
-            Verb::Backup { .. } | Verb::Defrag | Verb::Encryption(_) => {}
+            Verb::Backup { .. } | Verb::Defrag | Verb::Encryption(_) | Verb::Reboot | Verb::Upgrade => {}
             Verb::Renew(Some(30)) if self.shape.days_left != Some(20) => {}
             Verb::Restore { .. } | Verb::Renew(_) | Verb::Transition(_) | Verb::Config(_) => {
                 self.can_undo.push(Undoable { from, added: Vec::new() });
@@ -485,7 +508,8 @@ impl Author {
             Verb::Restore { .. } => (5, 15 + 12 * self.shape.masters),
             Verb::Renew(_) | Verb::Transition(_) => (5, 12 + 12 * self.shape.masters),
             Verb::Config(_) => (3, 2 + 5 * self.shape.masters),
-            Verb::Encryption(_) => (6, 8 + 14 * self.shape.masters),
+            Verb::Reboot => (5, 4 + 6 * self.shape.masters),
+            Verb::Encryption(_) | Verb::Upgrade => (6, 8 + 14 * self.shape.masters),
             Verb::Defrag => (4, 3 + 4 * self.shape.masters),
             Verb::Undo => (3 * scale, 16 * scale),
         };

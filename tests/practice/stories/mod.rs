@@ -40,8 +40,19 @@ use command::Ending;
 use events::{Event, Verb};
 use play::{Played, play};
 
-const VERBS: [&str; 9] =
-    ["apply", "backup", "config", "defrag", "encryption", "renew", "restore", "transition", "undo"];
+const VERBS: [&str; 11] = [
+    "apply",
+    "backup",
+    "config",
+    "defrag",
+    "encryption",
+    "reboot",
+    "renew",
+    "restore",
+    "transition",
+    "undo",
+    "upgrade",
+];
 
 /// Number of stories in the release tier, and on request.
 const SAMPLE: usize = 100;
@@ -186,13 +197,22 @@ fn play_seeds(usual_count: usize) {
     // Stories in which the cluster is always broken would prove little.
     for (verb, tally) in tallies.iter().filter(|_| count >= 16) {
         assert!(*verb == "backup" || 5 * tally.changed >= tally.total(), "{verb} changes something too rarely");
-        assert!(["defrag", "undo"].contains(verb) || tally.valid > 0, "no {verb} had to be accepted");
+        assert!(["defrag", "undo", "upgrade"].contains(verb) || tally.valid > 0, "no {verb} had to be accepted");
     }
 }
 
 #[test]
 fn no_story_harms_a_cluster() {
     play_seeds(quick_or_full(4, SAMPLE));
+}
+
+#[test]
+#[ignore = "gate"]
+fn no_story_about_reboots_and_upgrades_harms_a_cluster() {
+    for played in on_all_processors(&[26, 58, 90, 122], |seed| play(&generate::story(*seed))) {
+        println!("{played}");
+        assert!(played.wrong.is_none());
+    }
 }
 
 /// An add stops after its etcd phase. The next one has a further master, and is killed while it re-issues the first one's

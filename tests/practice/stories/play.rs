@@ -127,6 +127,9 @@ impl Stage {
             if shape.layout == Layout::Kubeadm && story.events.iter().any(rotates) {
                 practice.with(encryption::enable);
             }
+            if story.has_command("reboot") {
+                practice.with(crate::practice::upkeep::remove_budgets);
+            }
             let founders = practice.with(|world| judge::members(world));
             let site = Site {
                 which,
@@ -338,6 +341,8 @@ impl Site {
             | Verb::Restore { .. }
             | Verb::Transition(_)
             | Verb::Config(_)
+            | Verb::Reboot
+            | Verb::Upgrade
             | Verb::Encryption(_) => false,
             Verb::Undo => !self.founders.contains(&master.name()),
         };

@@ -41,7 +41,7 @@ impl Situation<'_> {
             Verb::Apply(_) => self.is_valid_change(&members),
             Verb::Backup { .. } => self.lists_all(&members),
             Verb::Renew(_) => file_is_exact && !self.file.has_unrenewable_certificates(),
-            Verb::Defrag | Verb::Transition(Transition::AddSan | Transition::Extend) => file_is_exact,
+            Verb::Defrag | Verb::Reboot | Verb::Transition(Transition::AddSan | Transition::Extend) => file_is_exact,
             Verb::Config(Config::Set(_) | Config::Unset(_) | Config::Preset(_)) | Verb::Encryption(Wanted::Enable) => {
                 file_is_exact && self.world.timers.is_empty()
             }
@@ -51,6 +51,7 @@ impl Situation<'_> {
             Verb::Restore { source: Source::Snapshot(_), .. }
             | Verb::Transition(_)
             | Verb::Config(Config::Adopt)
+            | Verb::Upgrade
             | Verb::Encryption(Wanted::Rotate) => false,
             Verb::Restore { overwrite, .. } => file_is_exact && self.has_backup && *overwrite == Overwrite::Always,
         };

@@ -1,0 +1,42 @@
+//! Checks the backup of a return to an older minor version. Its restore comes last, which is too late to find it unusable.
+
+use super::{Route, route::finding};
+use crate::{
+    backups::{Backup, is_backup, open_snapshot},
+    inspect::{Code, Severity},
+    steps::prelude::*,
+};
+
+/// Why the file of `--snapshot` cannot be restored, if it cannot.
+fn flaw(cx: &Ctx, route: &Route, path: &Path) -> Option<String> {
+    let identity = route.request.identity.as_deref();
+    if !is_backup(path) {
+        return open_snapshot(path, identity).err().map(|error| error.to_string());
+    }
+    let backup = match Backup::open(path, identity).and_then(|backup| backup.verify(drop).map(|()| backup)) {
+        Ok(backup) => backup,
+        Err(error) => return Some(error.to_string()),
+    };
+    let image = format!("kube-apiserver:v1.{}.", route.from.1);
+    if !backup.masters.iter().any(|saved| cx.answering().any(|master| master.address == saved.address)) {
+        Some(tr!("{path} has none of the masters of this cluster", path = path.display()))
+    } else if backup.contents.values().any(|file| String::from_utf8_lossy(file.expose()).contains(&image)) {
+        Some(tr!(
+            "{path} was taken after the upgrade to {version} had begun",
+            path = path.display(),
+            version = route.from
+        ))
+    } else {
+        None
+    }
+}
+
+pub(super) fn obstacle(cx: &Ctx, route: &Route) -> Option<Finding> {
+    let what = flaw(cx, route, route.request.snapshot.as_ref()?)?;
+    let why = trs!("The old version needs the data from before the upgrade.");
+    Some(finding(Code::UpgradeVersion, Severity::Block, what, why, choose_backup(cx)))
+}
+
+pub(super) fn choose_backup(cx: &Ctx) -> String {
+    tr!("Name that backup with --snapshot FILE. This machine keeps its backups in {dir}.", dir = cx.local_dir.display())
+}
