@@ -22,6 +22,7 @@ use crate::{
         upgrade::{
             Aim, Request, Route,
             addons::Addons,
+            etcd::members_in_order,
             fetch::Fetch,
             images::Images,
             kubelets::{self, Kubelets},
@@ -76,7 +77,7 @@ impl Lister<'_> {
         const PROGRAM: &[Program] = &[Program::Etcd];
         for (about, aim) in [(&replace::ETCD_PATCH, self.route.etcd_patch), (&replace::ETCD, self.route.etcd)] {
             let Some(aim) = aim else { continue };
-            for host in self.route.hosts_of(self.cx, PROGRAM) {
+            for host in members_in_order(self.cx, self.route, aim) {
                 steps.on_host_as(about, &host, self.replace(about, PROGRAM, vec![host.clone()], aim));
             }
         }

@@ -2,7 +2,7 @@
 //! asks the running processes how far it has come.
 
 pub mod addons;
-mod etcd;
+pub mod etcd;
 pub mod fetch;
 pub mod images;
 pub mod kubelets;

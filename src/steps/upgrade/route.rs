@@ -194,10 +194,13 @@ impl Route {
         Stage { is_etcd: false, version: self.to }
     }
 
-    /// The hosts that run one of these programs, with etcd's leader last.
+    /// The hosts that run one of these programs, with etcd's leader last. A host whose rollback timer is running comes first,
+    /// so that the timer cannot fire while another host restarts.
     pub fn hosts_of(&self, cx: &Ctx, programs: &[Program]) -> Vec<Node> {
         let runs = |host: &&Node| programs.iter().any(|program| self.versions.part(&host.name, *program).is_some());
-        crate::steps::settings::in_order(cx).into_iter().filter(runs).cloned().collect()
+        let mut hosts: Vec<_> = crate::steps::settings::in_order(cx).into_iter().filter(runs).cloned().collect();
+        hosts.sort_by_key(|host| !cx.observed.parity.unconfirmed.contains(&host.name));
+        hosts
     }
 
     /// The programs that change, each with a version that it gets.
