@@ -68,7 +68,8 @@ fn each_help_page_begins_with_valid_examples_and_groups_its_flags() {
         assert_has(top, &["Examples:", "\n  banister "]);
         assert_has(flags.split_once("Global options:").unwrap().1, &["--color", "--lang"]);
         for example in top.lines().filter(|line| line.starts_with("  banister ")) {
-            Cli::try_parse_from(example.split_whitespace().take_while(|word| *word != ">")).unwrap();
+            let words = shell_words::split(example).unwrap();
+            Cli::try_parse_from(words.into_iter().take_while(|word| word != ">")).unwrap();
         }
     }
 }
