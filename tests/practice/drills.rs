@@ -407,7 +407,7 @@ async fn the_check_lists_the_cause_of_a_drill_first() {
         ("nodename-newline", "calico.name-newline"),
         ("proxy-not-restarted", "proxy.old-config"),
         ("deleted-cert", "cert.missing"),
-        ("old-edit", "kubelet.down"),
+        ("old-edit", "file.invalid"),
         ("lost-flag", "master.differs"),
         ("second-member", "etcd.member-not-started"),
         ("stale-etcd-servers", "apiserver.one-etcd"),
