@@ -89,7 +89,7 @@ fn the_second_person_is_paired_by_the_line_of_their_own_terminal() {
 
 #[test]
 fn drills_are_listed_with_how_hard_they_are() {
-    let mut terminal = Terminal::start(&banister(), &["practice", "--list"], (100, 60), &[]);
+    let mut terminal = Terminal::start(&banister(), &["practice", "--list"], (100, 70), &[]);
     assert_eq!(terminal.ends(), 0);
     terminal.until("stars and names", |s| {
         let text = s.contents();

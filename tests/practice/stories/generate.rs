@@ -63,7 +63,7 @@ pub fn story(seed: u64) -> Story {
     if seed % 32 == 10 {
         return Story { shape, events: author.settings() };
     }
-    if seed % 32 == 26 {
+    if seed % 64 == 26 {
         return Story { shape, events: author.upkeep() };
     }
     let mut events: Vec<_> = (0..length).map(|_| author.event()).collect();

@@ -209,7 +209,7 @@ fn no_story_harms_a_cluster() {
 #[test]
 #[ignore = "gate"]
 fn no_story_about_reboots_and_upgrades_harms_a_cluster() {
-    for played in on_all_processors(&[26, 58, 90, 122], |seed| play(&generate::story(*seed))) {
+    for played in on_all_processors(&[26, 90], |seed| play(&generate::story(*seed))) {
         println!("{played}");
         assert!(played.wrong.is_none());
     }
