@@ -47,9 +47,9 @@ download() {
   if [ "$manager" = apt-get ]; then
     for name; do shift; set -- "$@" "$name=$exact"; done
     needed=$(with_lists apt-get -s --allow-downgrades --allow-change-held-packages --no-install-recommends install "$@") || return
-    # shellcheck disable=SC2046
-    set -- $({ printf '%s\n' "$@"; echo "$needed" | sed -nE 's/^Inst ([^ ]+) [^(]*\(([^ ]+) .*/\1=\2/p'; } | sort -u)
-    (cd "$work/packages" && with_lists apt-get -qq download "$@" >&2) || return
+    needed=$({ printf '%s\n' "$@"; echo "$needed" | sed -nE 's/^Inst ([^ ]+) [^(]*\(([^ ]+) .*/\1=\2/p'; } | sort -u)
+    # shellcheck disable=SC2086
+    (cd "$work/packages" && with_lists apt-get -qq download $needed >&2) || return
   else
     for name; do shift; set -- "$@" "$name-$exact"; done
     with_repos download --resolve --destdir "$work/packages" "$@" >&2 ||
