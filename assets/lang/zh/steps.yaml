@@ -1283,6 +1283,7 @@
 "No other host may reboot while one is down.": "一台主机宕机期间，其他主机不得重启。"
 "this host and its pods, until it is back": "该主机及其 Pod，直到它恢复"
 "one master at a time": "逐台处理 master"
+"Return by one minor version at a time, each with its own backup. Begin with `banister upgrade {target} {version} --snapshot FILE`.": "每次只回退一个次版本，并各自使用对应的备份。请先运行 `banister upgrade {target} {version} --snapshot FILE`。"
 "Name that backup with --snapshot FILE. This machine keeps its backups in {dir}.": "用 --snapshot FILE 指定该备份。本机的备份保存在 {dir}。"
 "Remove or change that setting with `banister config unset` or `banister config set`, then run again. Nothing has restarted.": "用 `banister config unset` 或 `banister config set` 删除或修改该设置，然后重新运行。尚未重启任何组件。"
 "An interrupted run was restarting this host's components. Repeat the command in a minute. If they do not recover, the host rolls them back by itself.": "中断的任务当时正在重启该主机的组件。一分钟后再次执行该命令。如果组件没有恢复，主机会自行回滚。"

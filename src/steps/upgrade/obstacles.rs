@@ -58,7 +58,7 @@ fn of_versions(cx: &Ctx, route: &Route) -> Vec<Finding> {
             Code::UpgradeVersion,
             tr!("an apiserver of {from} has started, so {to} may be unable to read the data in etcd", from, to),
             trs!("The only way back is the previous minor version together with a backup from before the upgrade. All later writes are lost."),
-            way_back::choose_backup(cx),
+            way_back::advice(cx, route),
         ));
     }
     if route.request.snapshot.is_some() && !route.leads_back() {

@@ -34,9 +34,17 @@ fn flaw(cx: &Ctx, route: &Route, path: &Path) -> Option<String> {
 pub(super) fn obstacle(cx: &Ctx, route: &Route) -> Option<Finding> {
     let what = flaw(cx, route, route.request.snapshot.as_ref()?)?;
     let why = trs!("The old version needs the data from before the upgrade.");
-    Some(finding(Code::UpgradeVersion, Severity::Block, what, why, choose_backup(cx)))
+    Some(finding(Code::UpgradeVersion, Severity::Block, what, why, advice(cx, route)))
 }
 
-pub(super) fn choose_backup(cx: &Ctx) -> String {
+pub(super) fn advice(cx: &Ctx, route: &Route) -> String {
+    let previous = route.from.1 - 1;
+    if route.to.1 < previous {
+        return tr!(
+            "Return by one minor version at a time, each with its own backup. Begin with `banister upgrade {target} {version} --snapshot FILE`.",
+            target = cx.cluster.argument(),
+            version = format!("1.{previous}")
+        );
+    }
     tr!("Name that backup with --snapshot FILE. This machine keeps its backups in {dir}.", dir = cx.local_dir.display())
 }

@@ -51,6 +51,7 @@ async fn a_larger_jump_takes_one_minor_version_with_its_etcd() {
     assert_runs(&outage, MINOR);
     outage.desk.practice.with(|world| assert!(world.etcd.processes.iter().all(|one| one.version.1 == 7)));
     outage.assert_blocked(to(OWN), "--snapshot").await;
+    outage.assert_blocked(to("1.35.4"), "1.36 --snapshot FILE").await;
 }
 
 #[tokio::test(start_paused = true)]
