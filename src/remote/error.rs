@@ -115,6 +115,9 @@ impl RemoteError {
             Self::Lost { what, .. } => tr!("connection lost during {what}, so the result is unknown", what),
             Self::Timeout { what, seconds, .. } => tr!("{what} did not finish within {seconds} s", what, seconds),
             Self::Stalled { seconds, what, .. } => tr!("no progress for {seconds} s during {what}", seconds, what),
+            Self::Failed { what, status, stderr, .. } if stderr.is_empty() => {
+                tr!("{what} failed with status {status}", what, status)
+            }
             Self::Failed { what, status, stderr, .. } => {
                 tr!("{what} failed with status {status}: {stderr}", what, status, stderr)
             }

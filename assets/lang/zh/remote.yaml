@@ -110,6 +110,7 @@
 "{what} did not finish within {seconds} s": "“{what}”没有在 {seconds} 秒内完成"
 "no progress for {seconds} s during {what}": "执行“{what}”时 {seconds} 秒没有进展"
 "check the disk and the load of that host, then run again": "检查该主机的磁盘和负载，然后重新运行"
+"{what} failed with status {status}": "“{what}”失败，状态 {status}"
 "{what} failed with status {status}: {stderr}": "“{what}”失败，状态 {status}：{stderr}"
 "\"{running}\" is still running, so \"{what}\" was not started": "“{running}”仍在运行，因此没有启动“{what}”"
 "wait for it to finish, then run again": "等它结束后重新运行"
