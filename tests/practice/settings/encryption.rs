@@ -11,7 +11,7 @@ use banister::{
     steps::encryption::Wanted,
 };
 
-use super::{Outage, cluster, let_timers_fire, stored, timers};
+use super::{Outage, cluster, let_timers_fire, small, stored, timers, without_referee};
 use crate::{
     practice::restore::outage::{Kill, MASTERS, from, overwriting},
     support::sample::{quick_or_full, sample},
@@ -137,6 +137,41 @@ async fn the_old_key_stays_while_a_secret_needs_it() {
     outage.desk.practice.with(|world| denial.fix(world, &outage.file));
     outage.finish(ROTATE).await;
     assert_replaced(&outage, &old, "after the second run");
+}
+
+/// The cluster with an old key, in whose encryption config these masters have `new` in place of `old`.
+fn with_config(masters: &[&str], old: &str, new: &str) -> Outage {
+    let mut scenario = small("old-key");
+    for (_, host) in scenario.hosts.iter_mut().filter(|(name, _)| masters.contains(&name.as_str())) {
+        let text = host.files[0].text.as_mut().unwrap();
+        *text = text.replace(old, new);
+    }
+    without_referee(&scenario)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_is_not_replaced_where_an_object_could_lose_it() {
+    let mut outage = with_config(&["master03"], "[secrets]", "[secrets, configmaps]");
+    outage.assert_blocked(ROTATE, "does not match that of").await;
+    let mut outage = with_config(&MASTERS, "[secrets]", "[secrets, '*.apps']");
+    outage.assert_blocked(ROTATE, "also encrypts *.apps").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_key_of_a_kms_plugin_is_left_alone() {
+    let kms = "- identity: {}\n  - kms: { apiVersion: v2, name: vault, endpoint: 'unix:///run/kms.sock' }";
+    with_config(&MASTERS, "- identity: {}", kms).assert_blocked(ROTATE, "Rotate the key in the KMS").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unused_encryption_config_is_not_overwritten() {
+    let mut scenario = small("old-key");
+    for host in scenario.hosts.values_mut() {
+        host.flags.clear();
+        host.files[0].path = "/etc/kubernetes/encryption/config.yaml".into();
+        host.files.insert(0, serde_yaml::from_str("path: /etc/kubernetes/encryption").unwrap());
+    }
+    without_referee(&scenario).assert_blocked(ENABLE, "the only copy of a key").await;
 }
 
 #[tokio::test(start_paused = true)]

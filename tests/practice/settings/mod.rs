@@ -20,10 +20,18 @@ use banister::{
 use super::restore::outage::Outage;
 
 pub fn cluster(name: &str) -> Outage {
+    without_referee(&small(name))
+}
+
+fn small(name: &str) -> Scenario {
     println!("scenario {name}");
     let mut scenario = Scenario { keys: 3, ..Scenario::find(name).unwrap().unchanged() };
     scenario.cluster["workers"].as_sequence_mut().unwrap().truncate(1);
-    let mut outage = Outage::of(&scenario);
+    scenario
+}
+
+fn without_referee(scenario: &Scenario) -> Outage {
+    let mut outage = Outage::of(scenario);
     outage.has_referee = false;
     outage
 }
