@@ -8,7 +8,7 @@ use crate::{
     engine::{Forecast, LaterStage, questions::sketch},
     guard::Mandate,
     inspect::{Checked, Finding},
-    steps::{Ctx, canary::Canary},
+    steps::{Ctx, NodeIndex, canary::Canary},
 };
 
 /// The result of [`Procedure::examine`](super::Procedure::examine). The default is that of a procedure that needs only the
@@ -60,7 +60,8 @@ pub(super) struct FromCheck {
 impl Decision for FromCheck {
     fn steps(self: Arc<Self>, cx: &Ctx, steps: &mut Steps) {
         let cluster = Arc::new(self.goal.cluster(&self.checked.cluster));
-        let own = Ctx { cluster, observed: self.checked.observed.clone(), ..cx.clone() };
+        let observed = self.checked.observed.clone();
+        let own = Ctx { cluster, node_index: NodeIndex::of(&observed).into(), observed, ..cx.clone() };
         steps.within(own, |cx, steps| self.goal.steps(cx, steps));
     }
 }

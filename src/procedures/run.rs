@@ -23,7 +23,7 @@ use crate::{
     inspect::{Checked, Finding, Observed, Severity},
     remote::{Reader, SharedRemote, clean, etcd::EtcdApi},
     steps::{
-        Ctx,
+        Ctx, NodeIndex,
         backup::outdated::{DeleteOutdated, Outdated},
         canary::{self, Canary},
         repair,
@@ -133,6 +133,7 @@ pub async fn prepare(
         remote,
         etcd,
         observed: checked.observed.clone(),
+        node_index: NodeIndex::of(&checked.observed).into(),
         backup_name,
         local_dir: workplace.backups.clone(),
         added: Vec::new(),

@@ -12,7 +12,7 @@ use crate::{
     inspect::{Checked, Code, Finding, Severity},
     remote::Reader,
     steps::{
-        Ctx,
+        Ctx, NodeIndex,
         transition::{Transition, files, objects, pods, record, restart, verify},
     },
 };
@@ -65,6 +65,7 @@ pub(super) fn context(checked: &mut Checked, workplace: &Workplace, blocks: impl
         remote,
         etcd,
         observed: checked.observed.clone(),
+        node_index: NodeIndex::of(&checked.observed).into(),
         backup_name: String::new(),
         local_dir: workplace.backups.clone(),
         added: Vec::new(),

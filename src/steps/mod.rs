@@ -31,4 +31,4 @@ pub mod upgrade;
 pub mod upkeep;
 pub mod verify;
 
-pub use context::Ctx;
+pub use context::{Ctx, NodeIndex};

@@ -55,7 +55,9 @@ impl Ctx {
     /// The node of a host that answered the preflight check, as it was then.
     pub fn node_of(&self, host: &Node) -> Option<&NodeSeen> {
         let seen = self.observed.host(&host.name)?;
-        self.observed.nodes.iter().flat_map(|all| &all.nodes).find(|node| node.is_of(&self.cluster, host, seen))
+        let nodes = &self.observed.nodes.as_ref().ok()?.nodes;
+        let places = seen.facts.addresses.iter().chain([&host.address]).flat_map(|own| self.node_index.places(*own));
+        nodes.get(places.filter(|place| nodes[*place].is_of(&self.cluster, host, seen)).min()?)
     }
 
     /// The host of a node, if it answered the preflight check.

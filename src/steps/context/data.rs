@@ -21,6 +21,8 @@ pub struct Ctx {
     pub etcd: EtcdLook,
     /// Result of the preflight check at the start of this run. Use it only for data that no step changes.
     pub observed: Arc<Observed>,
+    /// The index of the Nodes in `observed`.
+    pub node_index: Arc<super::NodeIndex>,
     /// Name of the backup directory of this procedure, below [`Cluster::backup_dir`] and below `local_dir`.
     pub backup_name: String,
     /// Directory for fetched backups on the operator's machine.

@@ -9,7 +9,9 @@ mod data;
 mod files;
 mod masters;
 mod members;
+mod node_index;
 
 pub use data::Ctx;
 pub(super) use files::cannot_edit;
 pub(super) use members::no_members;
+pub use node_index::NodeIndex;

@@ -28,14 +28,6 @@ pub struct Schedule {
     nodes: HashMap<HostName, NodeSeen>,
 }
 
-/// The Node of each reachable host. Asking for each host alone takes too long with thousands of them.
-fn nodes_by_host(cx: &Ctx) -> HashMap<HostName, NodeSeen> {
-    let all = cx.observed.nodes.iter().flat_map(|seen| &seen.nodes).filter(|node| node.superseded_by.is_none());
-    let by_address: HashMap<_, _> = all.filter_map(|node| Some((node.address?, node))).collect();
-    let find = |host: &Node| by_address.get(&host.address).copied().or_else(|| cx.node_of(host));
-    cx.cluster.hosts().filter_map(|host| Some((host.name.clone(), find(host)?.clone()))).collect()
-}
-
 /// The DaemonSet of kured, if that is rebooting a node.
 fn locked_by_kured(set: &Value) -> Option<String> {
     let meta = &set["metadata"];
@@ -53,7 +45,8 @@ impl Schedule {
         is_due: impl Fn(&Node, Option<&NodeSeen>) -> bool,
         is_served: impl Fn(&Node, &NodeSeen) -> bool,
     ) -> Result<Self> {
-        let nodes = nodes_by_host(cx);
+        let nodes: HashMap<_, _> =
+            cx.cluster.hosts().filter_map(|host| Some((host.name.clone(), cx.node_of(host)?.clone()))).collect();
         let mut hosts = in_order(cx);
         hosts.retain(|host| is_due(host, nodes.get(&host.name)));
         let leader = cx.observed.etcd.as_ref().ok().and_then(|seen| seen.by_id(seen.leader()?)?.host.as_ref());
