@@ -11,7 +11,13 @@ use banister::{
 };
 
 use super::{MINOR, OWN, Outage, PATCH, cluster, held, to};
-use crate::{practice::restore::outage::Kill, support::sample::quick_or_full};
+use crate::{
+    practice::{
+        restore::outage::Kill,
+        settings::{set, unset},
+    },
+    support::sample::quick_or_full,
+};
 
 /// The versions of the running control plane and kubelets.
 fn versions(outage: &Outage) -> BTreeSet<String> {
@@ -78,6 +84,17 @@ async fn a_flag_that_the_new_version_lacks_ends_the_run_before_any_restart() {
     let told = outage.run(Task::whole(to(MINOR))).await;
     assert_ne!(told.says("enable-logs-handler").outcome, Some(Outcome::Done));
     assert_eq!(outage.processes(), processes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_feature_gate_that_is_known_to_be_removed_blocks_the_download_until_it_is_unset() {
+    const KEY: &str = "scheduler.feature-gates";
+    let mut outage = cluster("upgrade");
+    outage.finish(set(&format!("{KEY}=AppArmor=true"))).await;
+    outage.assert_blocked(to(MINOR), KEY).await;
+    outage.finish(unset(KEY)).await;
+    outage.finish(to(MINOR)).await;
+    assert_runs(&outage, MINOR);
 }
 
 #[tokio::test(start_paused = true)]
