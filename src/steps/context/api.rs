@@ -52,6 +52,19 @@ impl Ctx {
         Calico::from(&self.cluster.usual_layout().kube.calico)
     }
 
+    /// The Nodes of the preflight check. A plan that took unread Nodes for none would skip their drains and their kubelets.
+    pub fn nodes(&self) -> Result<&[NodeSeen]> {
+        let unread = || {
+            Finding::block(
+                None,
+                tr!("the preflight check could not list the Nodes"),
+                trs!("banister does not know which hosts run pods."),
+                trs!("Run again once `banister check` reports that the API responds."),
+            )
+        };
+        self.observed.nodes.as_ref().map(|seen| &seen.nodes[..]).map_err(|_| ActionError::Blocked(vec![unread()]))
+    }
+
     /// The node of a host that answered the preflight check, as it was then.
     pub fn node_of(&self, host: &Node) -> Option<&NodeSeen> {
         let seen = self.observed.host(&host.name)?;

@@ -55,6 +55,7 @@ pub(super) struct Planner<'a> {
 }
 
 pub async fn plan(cx: &Ctx, request: &Request) -> Result<Planned> {
+    cx.nodes()?;
     let api = cx.kube().await?.1;
     let mut planner = Planner {
         cx,
@@ -194,14 +195,7 @@ impl<'a> Planner<'a> {
         running.retain(|(at, one)| one.is_running() && is_ready(*at).is_some());
         let changed: std::collections::HashSet<_> =
             running.iter().filter_map(|(at, _)| is_ready(*at)).map(|node| &node.name).collect();
-        let others: Vec<_> = cx
-            .observed
-            .nodes
-            .iter()
-            .flat_map(|all| &all.nodes)
-            .map(|node| &node.name)
-            .filter(|name| !changed.contains(name))
-            .collect();
+        let others: Vec<_> = cx.nodes()?.iter().map(|node| &node.name).filter(|name| !changed.contains(name)).collect();
         if !others.is_empty() {
             let left = tr!(
                 "{name} keeps its old settings on {nodes}. Repeat this command once each of them is Ready, reachable and in the cluster file.",

@@ -36,6 +36,19 @@ fn locked_by_kured(set: &Value) -> Option<String> {
     Some(clean::line(node))
 }
 
+/// The blocker for a host without a known Node, if a Node that belongs to no other host has one of its addresses.
+fn misnamed(cx: &Ctx, host: &Node, nodes: &[NodeSeen]) -> Option<Finding> {
+    let addresses = &cx.observed.host(&host.name)?.facts.addresses;
+    let is_here = |node: &&NodeSeen| addresses.iter().any(|own| node.has_address(*own));
+    let node = nodes.iter().filter(is_here).find(|node| cx.host_of(node).is_none())?;
+    Some(Finding::block(
+        Some(&host.name),
+        tr!("the Node {node} has an address of this host, but a different name", node = node.name),
+        trs!("banister cannot tell whether it has to drain that Node."),
+        trs!("Give this host the name or the address of its Node in the cluster file."),
+    ))
+}
+
 impl Schedule {
     /// `is_due` selects the hosts. `is_served` tells those that only have to be released, and so need no drain.
     pub async fn plan(
@@ -45,6 +58,7 @@ impl Schedule {
         is_due: impl Fn(&Node, Option<&NodeSeen>) -> bool,
         is_served: impl Fn(&Node, &NodeSeen) -> bool,
     ) -> Result<Self> {
+        let registered = cx.nodes()?;
         let nodes: HashMap<_, _> =
             cx.cluster.hosts().filter_map(|host| Some((host.name.clone(), cx.node_of(host)?.clone()))).collect();
         let mut hosts = in_order(cx);
@@ -63,6 +77,8 @@ impl Schedule {
         });
         let drained: BTreeMap<_, _> = drained.collect();
         let mut findings = judge(job, &drained, hosts.iter().any(|host| is_held(host)));
+        let unmatched = hosts.iter().filter(|host| !nodes.contains_key(&host.name));
+        findings.extend(unmatched.filter_map(|host| misnamed(cx, host, registered)));
         findings.extend(locks.iter().map(|node| {
             let what = tr!("kured holds its lock for {node}", node);
             Finding::block(

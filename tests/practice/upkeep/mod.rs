@@ -3,7 +3,13 @@
 mod reboot;
 mod upgrade;
 
-use banister::{practice::world::World, procedures::Upgrade, steps::upgrade::Request};
+use std::sync::Arc;
+
+use banister::{
+    practice::world::World,
+    procedures::{Goal, Reboot, Task, Upgrade},
+    steps::upgrade::Request,
+};
 
 use super::{restore::outage::Outage, settings};
 
@@ -45,4 +51,20 @@ fn held(outage: &Outage) -> Vec<String> {
             .filter(|node| node.unschedulable || node.annotations.contains_key("banister/maintenance"));
         held.map(|node| node.name.clone()).collect()
     })
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_is_planned_if_only_the_preflight_check_missed_the_nodes() {
+    let mut outage = cluster("upgrade");
+    let goals: [Goal; 3] = [Reboot::default().into(), to(PATCH).into(), settings::set("kubelet.maxPods=200").into()];
+    for goal in goals {
+        let session = outage.session();
+        let mut checked = Box::pin(session.check()).await;
+        Arc::make_mut(&mut checked.observed).nodes = Err(Vec::new());
+        let start = Box::pin(session.start(&Task::whole(goal), checked)).await;
+        assert!(start.prepared.is_none());
+        assert!(
+            start.checked.observed.blocking().iter().any(|one| one.headline().contains("could not list the Nodes"))
+        );
+    }
 }

@@ -1,5 +1,7 @@
 //! `banister reboot`.
 
+use std::{net::IpAddr, sync::Arc};
+
 use banister::{
     cluster::HostName,
     engine::Outcome,
@@ -64,6 +66,22 @@ async fn a_host_that_would_not_come_back_is_refused() {
     outage.assert_blocked(of("node1"), "node01").await;
     outage.strike(&["master03"], |host| Fault::HostDown { host });
     outage.assert_blocked(of("master01"), "master03").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_host_whose_node_is_not_recognized_does_not_reboot_undrained() {
+    let mut outage = cluster("reboot");
+    let session = outage.session();
+    let mut checked = Box::pin(session.check()).await;
+    let observed = Arc::make_mut(&mut checked.observed);
+    let second: IpAddr = "192.0.2.7".parse().unwrap();
+    let host = observed.hosts.iter_mut().find(|host| host.name.as_str() == "node01").unwrap();
+    host.seen.as_mut().unwrap().facts.addresses.push(second);
+    let node = observed.nodes.as_mut().unwrap().nodes.iter_mut().find(|node| node.name.starts_with("node01")).unwrap();
+    (node.name, node.address, node.addresses) = ("storage-7".into(), Some(second), [second].into());
+    let start = Box::pin(session.start(&Task::whole(of("node01")), checked)).await;
+    assert!(start.prepared.is_none());
+    assert!(start.checked.observed.blocking().iter().any(|one| one.headline().contains("storage-7")));
 }
 
 #[tokio::test(start_paused = true)]
