@@ -87,13 +87,13 @@ pub(super) fn apply_all(fields: &[Field], text: &str) -> Result<String, EditErro
 }
 
 impl Draft<'_> {
-    /// Edits the file at `path`. `reported` is the configuration of the running process, if it is known.
+    /// Edits the file at `path`. `is_loaded` means that the running process reports the new values.
     pub(super) async fn set_fields(
         &mut self,
         component: &Component,
         path: &Path,
         fields: &[Field],
-        reported: Option<&Value>,
+        is_loaded: bool,
     ) -> Result<()> {
         let host = self.host();
         for field in fields {
@@ -131,7 +131,6 @@ impl Draft<'_> {
         }
         let document = self.read_text(path).await?;
         let text = apply_all(fields, document.text()).map_err(cannot_edit(host, path))?;
-        let is_loaded = reported.is_some_and(|reported| fields.iter().all(|field| field.is_in(reported)));
         let change = self.put(document, text.into(), None);
         change.may_be_unread |= !is_loaded;
         Ok(())

@@ -7,6 +7,7 @@ use super::{
     Draft, Prover,
     fields::{Field, apply_all},
     plan::Planner,
+    proxy::is_current,
     room,
     store::StoredEdit,
     trial::Subject,
@@ -14,10 +15,27 @@ use super::{
 use crate::{
     change::{Claim, Proof, settings::Setting},
     formats::yaml,
-    inspect::{Component, SIDE_BY_SIDE, settings::kubelet_reports},
-    remote::Program,
+    inspect::{
+        Component, SIDE_BY_SIDE,
+        settings::{kubelet_reports, proxy_reports},
+    },
+    remote::{
+        Program,
+        kube::{ApiAt, KubeLook},
+    },
     steps::prelude::*,
 };
+
+/// The configuration that a kubelet reports, and the first apiserver that relays it. An apiserver refuses a Node whose name
+/// resolves to a loopback address, as that of its own host often does.
+async fn first_report<'a>(apis: &'a [(ApiAt, KubeLook)], node: &str) -> Option<(&'a ApiAt, Value)> {
+    for (at, api) in apis {
+        if let Ok(reported) = kubelet_reports(api, node).await {
+            return Some((at, reported));
+        }
+    }
+    None
+}
 
 impl<'a> Planner<'a> {
     pub(super) async fn add_fields(&mut self, running: &[(usize, &'a Component)], settings: &[&Setting]) -> Result<()> {
@@ -39,13 +57,16 @@ impl<'a> Planner<'a> {
         let node_of = |draft: &Draft<'_>| {
             cx.node_of(draft.node).filter(|_| program == Program::Kubelet).map(|node| node.name.clone())
         };
-        let report = |node: Option<String>| async move { kubelet_reports(api, &node?).await.ok() };
+        let open = |at: ApiAt| async move { KubeLook::open(&cx.remote, &at).await.map(|api| (at, api)) };
+        let apis: Vec<_> = cx.answering().map(|master| open(cx.api_at(master))).collect();
+        let apis = &futures::future::try_join_all(apis).await?;
+        let report = |node: Option<String>| async move { first_report(apis, &node?).await };
 
         let draft = &self.drafts[first];
         let path = config_of(draft, model)?;
         let old = draft.read_text(&path).await?;
         let file: Value = yaml::parse(old.text()).unwrap_or_default();
-        let known = report(node_of(draft)).await.unwrap_or_else(|| file.clone());
+        let known = report(node_of(draft)).await.map_or_else(|| file.clone(), |(_, reported)| reported);
         let mut fields = settings.iter().map(|setting| Field::of(setting, &known)).collect::<Result<Vec<_>>>()?;
         fields.extend(Field::default_thresholds(&fields, &file, &known));
         let new = apply_all(&fields, old.text()).map_err(crate::steps::context::cannot_edit(draft.host(), &path))?;
@@ -61,11 +82,21 @@ impl<'a> Planner<'a> {
             let Some(component) = components.get(&at).copied() else { continue };
             edits.push(Box::pin(async move {
                 let node = node_of(draft);
-                let reported = report(node.clone()).await;
-                if let Some((node, reported)) = node.as_ref().zip(reported.as_ref()) {
-                    room::check_pods(api, draft, node, fields, reported).await?;
+                let (relay, reported) = report(node.clone()).await.unzip();
+                let path = config_of(draft, component)?;
+                if let Some(node) = &node {
+                    let current = match reported.clone() {
+                        Some(reported) => reported,
+                        None => yaml::parse(draft.read_text(&path).await?.text()).unwrap_or_default(),
+                    };
+                    room::check_pods(api, draft, node, fields, &current).await?;
                 }
-                draft.set_fields(component, &config_of(draft, component)?, fields, reported.as_ref()).await?;
+                let is_loaded = if program == Program::Proxy {
+                    proxy_reports(&cx.remote, draft.host()).await.and_then(|all| is_current(fields, &all)) == Some(true)
+                } else {
+                    reported.as_ref().is_some_and(|all| fields.iter().all(|field| field.is_in(all)))
+                };
+                draft.set_fields(component, &path, fields, is_loaded).await?;
                 let mut prover = Prover::default();
                 prover.demand_running(draft, component, &[]).await?;
                 let visible = fields
@@ -73,7 +104,8 @@ impl<'a> Planner<'a> {
                     .filter(|_| reported.is_some())
                     .filter_map(|one| Some((one.key.path(), one.value.clone()?)));
                 if let Some(node) = node {
-                    prover.demand(draft, Claim::KubeletReports { node, fields: visible.collect() });
+                    let proof = Prover::proof(draft, Claim::KubeletReports { node, fields: visible.collect() });
+                    prover.proofs.push(Proof { api: relay.cloned().unwrap_or(proof.api), ..proof });
                 }
                 Result::<(Vec<Proof>, bool)>::Ok((prover.proofs, reported.is_some()))
             }));

@@ -45,7 +45,7 @@ impl Prover {
         self.proofs.push(Self::proof(draft, claim));
     }
 
-    fn proof(draft: &Draft<'_>, claim: Claim) -> Proof {
+    pub(super) fn proof(draft: &Draft<'_>, claim: Claim) -> Proof {
         let master = if draft.node.role == Role::Existing { draft.node } else { draft.cx.source() };
         Proof { host: draft.host().clone(), api: draft.cx.api_at(master), claim }
     }

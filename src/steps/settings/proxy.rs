@@ -74,22 +74,19 @@ pub(super) async fn plan(cx: &Ctx, api: &KubeLook, settings: &[&Setting]) -> Res
     ))
 }
 
-impl ProxySettings {
-    /// Whether a pod reports the new values. `None` if that cannot be seen.
-    fn is_current<'r>(&self, reported: &'r Value) -> Option<bool> {
-        let find = |one: &Field| {
-            let named = |value: &'r Value, key: &String| {
-                value.as_object()?.iter().find(|(own, _)| own.eq_ignore_ascii_case(key)).map(|(_, value)| value)
-            };
-            one.key.path().iter().try_fold(reported, named)
+/// Whether a kube-proxy reports the new values. `None` if that cannot be seen.
+pub(super) fn is_current<'r>(fields: &[Field], reported: &'r Value) -> Option<bool> {
+    let find = |one: &Field| {
+        let named = |value: &'r Value, key: &String| {
+            value.as_object()?.iter().find(|(own, _)| own.eq_ignore_ascii_case(key)).map(|(_, value)| value)
         };
-        let results: Option<Vec<_>> = self
-            .0
-            .iter()
-            .map(|one| Some(agrees(one.value.as_ref().filter(|value| !value.is_object())?, find(one)?)))
-            .collect();
-        results.map(|results| results.iter().all(|is_same| *is_same))
-    }
+        one.key.path().iter().try_fold(reported, named)
+    };
+    let results: Option<Vec<_>> = fields
+        .iter()
+        .map(|one| Some(agrees(one.value.as_ref().filter(|value| !value.is_object())?, find(one)?)))
+        .collect();
+    results.map(|results| results.iter().all(|is_same| *is_same))
 }
 
 impl StepOn<Cluster> for ProxySettings {
@@ -106,7 +103,7 @@ impl StepOn<Cluster> for ProxySettings {
                 let reported = async { proxy_reports(&cx.remote, host.as_ref()?).await }.await;
                 (
                     OldProxy { pod, host: host.filter(|_| reported.is_some()) },
-                    reported.and_then(|all| self.is_current(&all)),
+                    reported.and_then(|all| is_current(&self.0, &all)),
                 )
             }
         };

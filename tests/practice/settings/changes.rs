@@ -107,3 +107,30 @@ async fn kube_proxy_restarts_with_its_new_settings() {
         }
     }
 }
+
+/// These apiservers refuse to relay requests to the kubelet of their own host, or to any kubelet.
+fn refuse_relays(outage: &Outage, is_only_own: bool) {
+    outage.desk.practice.with(|world| {
+        let kube = &mut world.kube;
+        for master in &outage.file.masters.keep {
+            for (_, kubelet) in kube.kubelets.iter().filter(|(host, _)| !is_only_own || **host == master.name) {
+                kube.unreached.insert((master.name.clone(), kubelet.node.clone()), "address not allowed".into());
+            }
+        }
+    });
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_kubelet_is_verified_through_an_apiserver_that_reaches_it() {
+    let mut outage = cluster("kubeadm");
+    refuse_relays(&outage, true);
+    outage.finish(set("kubelet.maxPods=200")).await;
+    assert_eq!(get(&mut outage, "kubelet.maxPods").await, "kubelet.maxPods=200");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_pods_must_still_fit_if_no_kubelet_reports_its_settings() {
+    let mut outage = cluster("kubeadm");
+    refuse_relays(&outage, false);
+    outage.assert_blocked(set("kubelet.maxPods=1"), "would no longer fit").await;
+}
