@@ -5,5 +5,5 @@ mod reported;
 mod values;
 
 pub use key::{COMPONENTS, Key, short_name};
-pub use reported::{agrees, kubelet_reports, proxy_reports};
+pub use reported::{Relays, agrees, kubelet_reports, proxy_reports};
 pub use values::Values;

@@ -1,5 +1,6 @@
 //! The configuration that a running kubelet or kube-proxy reports at `/configz`, with its defaults, flags and drop-ins applied.
 
+use futures::future::join_all;
 use jiff::SignedDuration;
 use serde_json::Value;
 
@@ -8,12 +9,37 @@ use crate::{
     inspect::endpoint::ask_proxy,
     remote::{
         Reader,
-        kube::{KubeError, KubeLook, Node},
+        kube::{ApiAt, KubeError, KubeLook, Node},
     },
 };
 
 pub async fn kubelet_reports(api: &KubeLook, node: &str) -> Result<Value, KubeError> {
     Ok(api.get(&format!("{}/proxy/configz", Node::path(node))).await?["kubeletconfig"].clone())
+}
+
+/// The apiservers through which a kubelet is asked. One is not enough: an apiserver refuses a Node whose name resolves to a
+/// loopback address, as that of its own host often does.
+pub struct Relays(Vec<(ApiAt, KubeLook)>);
+
+impl Relays {
+    /// Leaves out a master whose kubeconfig cannot be read.
+    pub async fn open(remote: &Reader, apiservers: Vec<ApiAt>) -> Self {
+        let open = |at| async move { KubeLook::open(remote, &at).await.ok().map(|api| (at, api)) };
+        let all: Vec<_> = apiservers.into_iter().map(open).collect();
+        Self(join_all(all).await.into_iter().flatten().collect())
+    }
+
+    /// The report with the first apiserver that relays it, or else the first error. `None` without an apiserver.
+    pub async fn ask(&self, node: &str) -> Option<Result<(&ApiAt, Value), KubeError>> {
+        let mut first = None;
+        for (at, api) in &self.0 {
+            match kubelet_reports(api, node).await {
+                Ok(reported) => return Some(Ok((at, reported))),
+                Err(error) => first = first.or(Some(error)),
+            }
+        }
+        first.map(Err)
+    }
 }
 
 /// `None` if kube-proxy does not answer on its usual port. It reports its internal form, whose names can differ from the file's.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures::StreamExt as _;
 use serde_json::{Value, json};
 
-use super::{COMPONENTS, Key, kubelet_reports};
+use super::{COMPONENTS, Key, Relays};
 use crate::{
     cluster::{HostName, Node, Role},
     formats::{flags::Flags, secrets::masked, yaml},
@@ -50,7 +50,7 @@ fn shown(name: &str, value: &str) -> String {
 async fn read_host(
     checked: &Checked,
     remote: &Reader,
-    api: Option<&KubeLook>,
+    relays: &Relays,
     node: &Node,
     program: Program,
 ) -> Result<Option<Flags>, String> {
@@ -64,9 +64,11 @@ async fn read_host(
     let Some(file) = component.file("config").filter(|_| matches!(program, Program::Kubelet | Program::Proxy)) else {
         return Ok(Some(component.flags.clone()));
     };
-    if let Some(api) = api.filter(|_| program == Program::Kubelet) {
+    if program == Program::Kubelet {
         let name = seen.and_then(|seen| seen.kubelet.clone()).unwrap_or_else(|| checked.cluster.node_name(node));
-        return kubelet_reports(api, &name).await.map(|all| Some(fields(&all))).map_err(|error| error.to_string());
+        if let Some(answer) = relays.ask(&name).await {
+            return answer.map(|(_, all)| Some(fields(&all))).map_err(|error| error.to_string());
+        }
     }
     let text = remote.on(&node.name).need_text(&file).await.map_err(|error| error.to_string())?;
     yaml::parse(&text).map(|all| Some(fields(&all))).map_err(|error| format!("{}: {error}", file.display()))
@@ -130,9 +132,16 @@ impl Values {
             all.retain(|name, _| keys.iter().any(|key| key.covers(name)));
             all
         };
+        let Checked { cluster, observed, .. } = checked;
+        // The apiserver that has answered comes first.
+        let mut masters: Vec<_> =
+            cluster.masters.keep.iter().filter(|one| observed.host(&one.name).is_some()).collect();
+        masters.sort_by_key(|master| observed.nodes.as_ref().is_ok_and(|seen| seen.asked != master.name));
+        masters.retain(|_| api.is_some() && program == Program::Kubelet);
+        let relays = &Relays::open(remote, masters.into_iter().map(|master| api_at(cluster, master)).collect()).await;
         let reads: Vec<_> = nodes
             .iter()
-            .map(|node| async move { (&node.name, read_host(checked, remote, api, node, program).await) })
+            .map(|node| async move { (&node.name, read_host(checked, remote, relays, node, program).await) })
             .collect();
         // Thousands of workers have only a few different configurations.
         let mut groups = BTreeMap::<Flags, Vec<HostName>>::new();

@@ -17,25 +17,11 @@ use crate::{
     formats::yaml,
     inspect::{
         Component, SIDE_BY_SIDE,
-        settings::{kubelet_reports, proxy_reports},
+        settings::{Relays, proxy_reports},
     },
-    remote::{
-        Program,
-        kube::{ApiAt, KubeLook},
-    },
+    remote::Program,
     steps::prelude::*,
 };
-
-/// The configuration that a kubelet reports, and the first apiserver that relays it. An apiserver refuses a Node whose name
-/// resolves to a loopback address, as that of its own host often does.
-async fn first_report<'a>(apis: &'a [(ApiAt, KubeLook)], node: &str) -> Option<(&'a ApiAt, Value)> {
-    for (at, api) in apis {
-        if let Ok(reported) = kubelet_reports(api, node).await {
-            return Some((at, reported));
-        }
-    }
-    None
-}
 
 impl<'a> Planner<'a> {
     pub(super) async fn add_fields(&mut self, running: &[(usize, &'a Component)], settings: &[&Setting]) -> Result<()> {
@@ -57,10 +43,8 @@ impl<'a> Planner<'a> {
         let node_of = |draft: &Draft<'_>| {
             cx.node_of(draft.node).filter(|_| program == Program::Kubelet).map(|node| node.name.clone())
         };
-        let open = |at: ApiAt| async move { KubeLook::open(&cx.remote, &at).await.map(|api| (at, api)) };
-        let apis: Vec<_> = cx.answering().map(|master| open(cx.api_at(master))).collect();
-        let apis = &futures::future::try_join_all(apis).await?;
-        let report = |node: Option<String>| async move { first_report(apis, &node?).await };
+        let relays = &Relays::open(&cx.remote, cx.answering().map(|master| cx.api_at(master)).collect()).await;
+        let report = |node: Option<String>| async move { relays.ask(&node?).await?.ok() };
 
         let draft = &self.drafts[first];
         let path = config_of(draft, model)?;
