@@ -16,6 +16,9 @@ static STARTED: LazyLock<Instant> = LazyLock::new(Instant::now);
 /// The name of master02's Node and etcd member in the production cluster.
 pub const LONG_NAME: &str = "master02.corp.example.com";
 
+/// The newest Kubernetes that the lab need not build. The gate's stories use it, because a build takes too long.
+pub const PACKAGED: &str = "1.34";
+
 /// A line of progress, with the seconds since the tests began.
 pub fn say(what: impl AsRef<str>) {
     eprintln!("[{:6.1}s] {}", STARTED.elapsed().as_secs_f64(), what.as_ref());

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{
     discover::{self, Operator},
     guard,
-    hosts::{Host, Lab, say, text, wait_for},
+    hosts::{Host, Lab, PACKAGED, say, text, wait_for},
     masters::{self, APPLY, UNDO, assert_done},
     parts,
     reader::Reader,
@@ -53,7 +53,7 @@ fn is_checked_and_renewed_then_masters_are_added_removed_and_replaced() {
 /// The short story of the gate. Clients lose no write, and the applications survive.
 #[test]
 fn is_renewed_and_a_dead_master_is_replaced() {
-    let lab = Lab::fresh(&["--kubeadm", "--bare", "1", "--workers", "1"]);
+    let lab = Lab::fresh(&["--kubeadm", "--kubernetes", PACKAGED, "--bare", "1", "--workers", "1"]);
     let ([first, second, dead], [new]) = (&lab.masters[..], &lab.new_masters[..]) else { panic!("other hosts") };
     let operator = masters::operator(&lab);
     let writer = Writer::start(&lab);

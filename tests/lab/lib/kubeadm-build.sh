@@ -6,6 +6,9 @@ KUBEADM_VERSION=1.36.3
 KUBEADM_ETCD=3.6.15
 KUBEADM_CONTAINERD=2.2.10
 KUBEADM_CRI_TOOLS=1.34.0
+# The directory with containerd and crictl.
+KUBEADM_RUNTIME=$LAB_CACHE/runtime-$KUBEADM_CONTAINERD-$KUBEADM_CRI_TOOLS
+GO_SCRATCH=$LAB_CACHE/go-build
 
 # kubeadm_release MINOR_VERSION: the versions of Kubernetes and etcd. A further line is all that another version needs.
 kubeadm_release() {
@@ -34,21 +37,18 @@ kubeadm_programs() {
   local release
   release=$(kubeadm_release "$1") || exit
   read -r LAB_KUBE_VERSION LAB_ETCD_VERSION <<<"$release"
-  if since 37; then
-    go_programs "kubeadm-$1-bin" "$LAB_KUBE_VERSION" "$LAB_ETCD_VERSION"
-    LAB_KUBE_BIN=$KUBEADM_GO_BIN LAB_ETCD_BIN=$KUBEADM_GO_BIN
-    return
+  LAB_KUBE_BIN=$LAB_CACHE/kubernetes-$LAB_KUBE_VERSION LAB_ETCD_BIN=$(etcd_dir "$LAB_ETCD_VERSION")
+  go_programs "$KUBEADM_RUNTIME" runtime "$KUBEADM_CONTAINERD" "$KUBEADM_CRI_TOOLS"
+  case $LAB_ETCD_VERSION in
+    3.[45].*) fetch_etcd "$LAB_ETCD_VERSION" ;;
+    *) go_programs "$LAB_ETCD_BIN" etcd "$LAB_ETCD_VERSION" ;;
+  esac
+  if since 36; then
+    go_programs "$LAB_KUBE_BIN" kubernetes "$LAB_KUBE_VERSION"
+  elif [[ ! -d $LAB_KUBE_BIN ]]; then
+    fetch_kubernetes "$LAB_KUBE_VERSION" "$LAB_KUBE_BIN"
   fi
-  go_programs kubeadm-bin "$KUBEADM_VERSION" "$KUBEADM_ETCD"
-  LAB_KUBE_BIN=$KUBEADM_GO_BIN LAB_ETCD_BIN=$KUBEADM_GO_BIN
-  if [[ $LAB_KUBE_VERSION != "$KUBEADM_VERSION" ]]; then
-    LAB_KUBE_BIN=$LAB_CACHE/kubernetes-$LAB_KUBE_VERSION
-    [[ -d $LAB_KUBE_BIN ]] || fetch_kubernetes "$LAB_KUBE_VERSION" "$LAB_KUBE_BIN"
-  fi
-  if [[ $LAB_ETCD_VERSION != "$KUBEADM_ETCD" ]]; then
-    fetch_etcd "$LAB_ETCD_VERSION"
-    LAB_ETCD_BIN=$(etcd_dir "$LAB_ETCD_VERSION")
-  fi
+  rm -rf "$GO_SCRATCH"
 }
 
 # The directory of a Go that can fetch the version it needs. Debian 12's own is too old for this.
@@ -61,27 +61,19 @@ go_directory() {
       return
     fi
   done
-  die "no Go 1.21 or newer on the path or in /usr/local/go: install Go 1.26 to build Kubernetes $KUBEADM_VERSION"
+  die "no Go 1.21 or newer on the path or in /usr/local/go: install Go 1.26 to build the programs of kubeadm clusters"
 }
 
-# go_programs NAME KUBERNETES ETCD: sets KUBEADM_GO_BIN, a directory in the cache whose name starts with NAME.
-# After a failure, the next try continues with what was downloaded and compiled.
+# go_programs DIRECTORY ARGUMENT...: unless the directory exists, go-build.sh fills it.
+# The next build continues with what GO_SCRATCH has downloaded and compiled, also after a failure.
 go_programs() {
-  local name=$1 versions=("$2" "$3" "$KUBEADM_CONTAINERD" "$KUBEADM_CRI_TOOLS")
-  local work=$LAB_CACHE/kubeadm-build go
-  KUBEADM_GO_BIN=$LAB_CACHE/$name-$({
-    echo "${versions[@]}"
-    cat "$LAB_HOME/go-build.sh" "$LAB_HOME/pause.c"
-  } | hash_of)
-  [[ ! -d $KUBEADM_GO_BIN ]] || return 0
+  local go
+  [[ ! -d $1 ]] || return 0
   go=$(go_directory) || exit
-  command -v gcc >/dev/null || apt_install gcc libc6-dev
-  say "building Kubernetes $2, etcd $3 and containerd $KUBEADM_CONTAINERD (11 minutes, once)"
-  mkdir -p "$work"
-  (cd "$work" && PATH=$go:$PATH nice -n 10 "$LAB_HOME/go-build.sh" "${versions[@]}") >"$work/log" 2>&1 ||
-    { tail -n 30 "$work/log" >&2; die "building Kubernetes failed; the log is $work/log"; }
-  build_pause "$work/bin"
-  mv "$work/bin" "$KUBEADM_GO_BIN"
-  rm -rf "$work"
-  drop_older "$name" "${KUBEADM_GO_BIN##*/}"
+  say "building ${*:2} from Go modules (some minutes, once)"
+  mkdir -p "$GO_SCRATCH"
+  (cd "$GO_SCRATCH" && PATH=$go:$PATH nice -n 10 "$LAB_HOME/go-build.sh" "${@:2}") >"$GO_SCRATCH/log" 2>&1 ||
+    { tail -n 30 "$GO_SCRATCH/log" >&2; die "building $2 failed; the log is $GO_SCRATCH/log"; }
+  [[ $2 != kubernetes ]] || build_pause "$GO_SCRATCH/bin"
+  mv "$GO_SCRATCH/bin" "$1"
 }

@@ -58,7 +58,7 @@ build_kubeadm_base() {
 kubeadm_image() {
   local hash release=${LAB_KUBE_VERSION%.*}
   hash=$({
-    echo "$KUBEADM_BASE" "${KUBEADM_GO_BIN##*/}" "$LAB_KUBE_VERSION" "$LAB_ETCD_VERSION" "$LAB_GO"
+    echo "$KUBEADM_BASE" "${KUBEADM_RUNTIME##*/}" "$LAB_KUBE_VERSION" "$LAB_ETCD_VERSION" "$LAB_GO"
     declare -f build_kubeadm_image kubeadm_files load_kubeadm_images import_image
     sums_of "$LAB_HOME/image-kubeadm"
   } | hash_of)
@@ -105,9 +105,9 @@ build_kubeadm_image() {
 kubeadm_files() {
   local to=$1
   cp -a "$LAB_HOME/image-kubeadm" "$to"
-  install -D --target-directory "$to/usr/bin" "$LAB_KUBE_BIN"/{kubeadm,kubelet,kubectl} "$KUBEADM_GO_BIN/crictl"
+  install -D --target-directory "$to/usr/bin" "$LAB_KUBE_BIN"/{kubeadm,kubelet,kubectl} "$KUBEADM_RUNTIME/crictl"
   if since 23; then
-    install -D --target-directory "$to/usr/local/bin" "$KUBEADM_GO_BIN"/{containerd,containerd-shim-runc-v2,ctr}
+    install -D --target-directory "$to/usr/local/bin" "$KUBEADM_RUNTIME"/{containerd,containerd-shim-runc-v2,ctr}
     rm "$to/etc/containerd/config-1.6.toml"
   else
     rm "$to/etc/systemd/system/containerd.service"

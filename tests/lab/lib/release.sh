@@ -7,7 +7,7 @@ RELEASE_PACKAGES=(kubeadm kubelet kubectl)
 
 # release_dir VERSION
 release_dir() { echo "$LAB_CACHE/release-$1-$({
-  echo "${KUBEADM_GO_BIN##*/}" "${KUBEADM_DEBS##*/}" "$LAB_GO"
+  echo "${KUBEADM_DEBS##*/}" "$LAB_GO"
   declare -f build_packages build_release_images import_image
   sums_of "$LAB_HOME/image-kubeadm/usr"
 } | hash_of)"; }
@@ -64,20 +64,11 @@ prepare_binaries() {
 
 # build_etcd VERSION: a server that Debian lacks, with the tools of the lab's usual release of its minor version.
 build_etcd() {
-  local work=$LAB_CACHE/etcd-build go tools=$KUBEADM_GO_BIN
-  [[ $1 != 3.5.* ]] || tools=$(etcd_dir 3.5.16)
+  local tools=$KUBEADM_ETCD
+  [[ $1 != 3.5.* ]] || tools=3.5.16
   [[ ! -d $(etcd_dir "$1") ]] || return 0
-  go=$(go_directory) || exit
-  say "building etcd $1 (2 minutes, once)"
-  rm -rf "$work/module"
-  mkdir -p "$work/module"
-  (
-    cd "$work/module" && export PATH=$go:$PATH CGO_ENABLED=0 GOFLAGS=-mod=mod GOTOOLCHAIN=auto GOPATH=$work/go GOCACHE=$work/cache &&
-      go mod init lab/etcd && go get go.etcd.io/etcd/server/v3@v"$1" &&
-      go build -trimpath -gcflags all=-dwarf=false -ldflags '-s -w' -o bin/etcd go.etcd.io/etcd/server/v3
-  ) >"$work/log" 2>&1 || { tail -n 30 "$work/log" >&2; die "building etcd failed; the log is $work/log"; }
-  ln "$tools"/etcd{ctl,utl} "$work/module/bin"
-  mv "$work/module/bin" "$(etcd_dir "$1")"
+  go_programs "$(etcd_dir "$1")" etcd_server "$1"
+  ln "$(etcd_dir "$tools")"/etcd{ctl,utl} "$(etcd_dir "$1")"
 }
 
 # add_etcd_image VERSION

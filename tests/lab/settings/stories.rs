@@ -2,7 +2,7 @@
 
 use super::{adoption, changes, encryption, presets};
 use crate::{
-    hosts::Lab,
+    hosts::{Lab, PACKAGED},
     identity::ending,
     parts::{self, Part, part},
 };
@@ -33,7 +33,7 @@ fn tell(layout: &[&str], all: &[Part]) {
 
 #[test]
 fn a_single_master_gets_a_flag_and_encryption() {
-    tell(&["--kubeadm", "--masters", "1", "--bare", "0", "--workers", "0"], &[ONE, ENABLE]);
+    tell(&["--kubeadm", "--kubernetes", PACKAGED, "--masters", "1", "--bare", "0", "--workers", "0"], &[ONE, ENABLE]);
 }
 
 #[test]
