@@ -1,7 +1,7 @@
 //! The controllers of the applications' Deployments, DaemonSets and StatefulSets. They act when the API is asked about
 //! pods or workloads, and replace one pod at a time. Like the real ones, they ignore disruption budgets.
 
-use std::time::Duration;
+use std::{borrow::Cow, time::Duration};
 
 use serde_json::{Value, json};
 
@@ -124,19 +124,23 @@ impl Workload {
     }
 
     fn reconcile(&mut self, store: &mut Store) {
-        let mut pods = Vec::new();
-        for (at, (path, node)) in self.places(store).into_iter().enumerate() {
-            let node = node.filter(|_| at > 0 || !self.is(PENDING));
-            let old = store.objects.get(&path).map(|pod| pod.value.clone());
-            let mut pod = old.clone().unwrap_or_else(|| self.new_pod(&path, node.as_deref(), store.version));
+        let places = self.places(store);
+        for (at, (path, node)) in places.iter().enumerate() {
+            let node = node.as_deref().filter(|_| at > 0 || !self.is(PENDING));
+            let mut pod = match store.objects.get(path) {
+                Some(old) => Cow::Borrowed(&old.value),
+                None => Cow::Owned(self.new_pod(path, node, store.version)),
+            };
             let has_started = pod["metadata"]["annotations"][READY_AT].as_u64() <= Some(self.now.as_secs());
-            let is_running = pod["status"]["phase"] == "Running";
-            set_ready(&mut pod, has_started && is_running && (at > 0 || !self.is(UNREADY)));
-            if old.as_ref() != Some(&pod) {
-                store.put(&path, pod.clone(), epoch_ms() / 1000, "");
+            let works = has_started && pod["status"]["phase"] == "Running" && (at > 0 || !self.is(UNREADY));
+            if is_ready(&pod) != works {
+                set_ready(pod.to_mut(), works);
             }
-            pods.push((path, pod));
+            if let Cow::Owned(pod) = pod {
+                store.put(path, pod, epoch_ms() / 1000, "");
+            }
         }
+        let pods: Vec<_> = places.iter().map(|(path, _)| (path, &store.objects[path].value)).collect();
         let hash = self.hash();
         let is_updated = |pod: &Value| pod["metadata"]["labels"][HASH] == hash;
         let count = |test: &dyn Fn(&Value) -> bool| pods.iter().filter(|(_, pod)| test(pod)).count();
@@ -147,8 +151,9 @@ impl Workload {
         });
         // A pod that is not Ready uses up `maxUnavailable`, so the healthy ones stay.
         let next = pods.iter().find(|(_, pod)| !is_updated(pod) && (ready == all || !is_ready(pod)));
-        if let Some((path, pod)) = next.filter(|_| self.set["spec"]["updateStrategy"]["type"] != "OnDelete") {
-            self.delete(store, path, pod);
+        if let Some(&(path, pod)) = next.filter(|_| self.set["spec"]["updateStrategy"]["type"] != "OnDelete") {
+            let pod = pod.clone();
+            self.delete(store, path, &pod);
         }
     }
 
