@@ -45,5 +45,5 @@ pub mod yaml_edit;
 
 pub use error::EditError;
 use error::Result;
-pub use text::only_in;
+pub use text::changed_lines;
 use text::{check_size, line_of, url_host};

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use similar::{Algorithm, DiffTag, capture_diff_slices};
+
 use super::{EditError, Result};
 
 /// Maximum size of a file that is neither JSON nor YAML, in bytes.
@@ -24,7 +26,25 @@ pub(super) fn url_host(ip: IpAddr) -> String {
     if ip.is_ipv6() { format!("[{ip}]") } else { ip.to_string() }
 }
 
-/// The lines of a text that the other one lacks.
-pub fn only_in(text: &str, other: &str) -> String {
-    text.split_inclusive('\n').filter(|line| !other.lines().any(|known| known.trim_end() == line.trim_end())).collect()
+/// The lines that an edit removes, and those that it adds, also if the text has the same line in another place.
+pub fn changed_lines(old: &str, new: &str) -> [String; 2] {
+    let [old, new] = [old, new].map(|text| text.lines().map(str::trim_end).collect::<Vec<_>>());
+    let mut changes = capture_diff_slices(Algorithm::Myers, &old, &new);
+    changes.retain(|change| change.tag() != DiffTag::Equal);
+    let removed = changes.iter().flat_map(|change| &old[change.old_range()]);
+    let added = changes.iter().flat_map(|change| &new[change.new_range()]);
+    [removed.flat_map(|line| [line, "\n"]).collect(), added.flat_map(|line| [line, "\n"]).collect()]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_line_counts_even_if_the_text_has_it_in_another_place() {
+        let old = "- name: a\r\n  readOnly: true\r\n- name: b\r\n";
+        let new = "- name: a\n  readOnly: true\n- name: b\n  readOnly: true\n";
+        assert_eq!(changed_lines(old, new), ["", "  readOnly: true\n"]);
+        assert_eq!(changed_lines(new, old), ["  readOnly: true\n", ""]);
+    }
 }

@@ -6,8 +6,8 @@ use futures::TryStreamExt;
 use super::endpoint::maps::Maps;
 use crate::{
     formats::{
+        changed_lines,
         kubeadm_lists::{sans_of, with_endpoint, with_items},
-        only_in,
         roster::Roster,
     },
     inspect::{
@@ -69,7 +69,8 @@ impl Lists {
                 let edit = cx
                     .overwrite(&ABOUT, host, &file.path, Content::Secret(SecretBytes::new(after.clone().into())))
                     .await?;
-                edits.push(edit.with_diff(only_in(file.text(), &after), only_in(&after, file.text())));
+                let [removed, added] = changed_lines(file.text(), &after);
+                edits.push(edit.with_diff(removed, added));
             }
         }
         Ok(edits)

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::{
     change::{Diff, FileChange, NewCert},
     engine::plan::FileDiff,
-    formats::only_in,
+    formats::changed_lines,
     pki::{CertInfo, day, now},
     remote::clean,
     steps::prelude::*,
@@ -58,7 +58,8 @@ fn diff_of(change: &FileChange) -> Option<FileDiff> {
             if old.trim() == new.trim() {
                 return None;
             }
-            (Some(only_in(&old, &new)), only_in(&new, &old), None)
+            let [removed, added] = changed_lines(&old, &new);
+            (Some(removed), added, None)
         }
     };
     Some(FileDiff { host: change.host.clone(), path: change.path().to_owned(), before, after, whole })

@@ -14,7 +14,7 @@ use crate::{
     },
     engine::plan::FileDiff,
     formats::{
-        only_in,
+        changed_lines,
         pem::{self, Block},
     },
     inspect::{endpoint::ApiMap, transition::Work},
@@ -141,13 +141,8 @@ impl UpdateObjects {
         for Entry { name, old, new } in entries {
             if object.kind == "configmap" {
                 let path = format!("{object}: {}", crate::remote::clean::line(&name)).into();
-                let diff = FileDiff {
-                    host: HostName::new(&at.host),
-                    path,
-                    before: Some(only_in(&old, &new)),
-                    after: only_in(&new, &old),
-                    whole: None,
-                };
+                let [removed, after] = changed_lines(&old, &new);
+                let diff = FileDiff { host: HostName::new(&at.host), path, before: Some(removed), after, whole: None };
                 plan.show_diff(diff, Masking::Objects);
             }
             data.insert(name, new.into());

@@ -11,7 +11,6 @@ use crate::{
     cluster::ApiEndpoint,
     engine::plan::FileDiff,
     formats::kubeadm_config::{with_cert_san, with_value},
-    formats::only_in,
     inspect::endpoint::{ApiMap, MapSeen},
     remote::kube::{ApiAt, KubeLook},
     steps::prelude::*,
@@ -74,8 +73,8 @@ impl<'a> Maps<'a> {
             FileDiff {
                 host: HostName::new(&self.at.host),
                 path: format!("ConfigMap {}/{}: {}", map.namespace, map.name, map.entry).into(),
-                before: Some(only_in(&seen.text, text)),
-                after: only_in(text, &seen.text),
+                before: Some(seen.text.clone()),
+                after: text.to_owned(),
                 whole: None,
             },
             Masking::Settings,
