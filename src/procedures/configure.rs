@@ -155,6 +155,8 @@ impl Procedure for Configure {
         let all: Vec<_> = presets.chain(self.0.settings.iter().map(|one| one.key.to_string())).collect();
         if all.is_empty() {
             self.profile().title.into()
+        } else if let ([preset], []) = (&self.0.presets[..], &self.0.settings[..]) {
+            tr!("Apply the {name} preset", name = preset.name())
         } else {
             tr!("Change {settings}", settings = crate::lang::some_of(&all))
         }

@@ -1105,6 +1105,7 @@
 "Repeat the command of that change, with the same settings.": "使用相同的配置项重新执行该变更的命令。"
 "flags, presets and manual edits": "参数、预设和手动修改"
 "Change {settings}": "修改 {settings}"
+"Apply the {name} preset": "应用预设 {name}"
 "Add the key": "添加密钥"
 "Encrypt": "加密"
 "Remove the old key": "移除旧密钥"
