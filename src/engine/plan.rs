@@ -338,6 +338,8 @@ pub struct PlanView {
     pub undo: UndoCard,
     /// Services that are unavailable during this step; `None` if all stay available.
     pub unavailable: Option<String>,
+    /// Whether this includes the only apiserver that serves.
+    pub stops_api: bool,
     /// Only set if the step adds, promotes or pauses an etcd member.
     pub quorum: Option<QuorumChange>,
     /// The resources that fill etcd, if the step is about its space.

@@ -340,6 +340,12 @@ impl Step for UndoStep {
         let hosts = hosts.into_iter().collect::<Vec<_>>().join(", ");
         plan.view.unavailable =
             (!is_harmless(self.about)).then(|| tr!("services that this step changed on {hosts}", hosts));
+        let restarts_api = |undo: &UndoAction| matches!(undo, UndoAction::Recycle { recycle } if recycle.api.is_some());
+        if self.cluster.masters.keep.len() == 1 && self.begun.undo.iter().any(restarts_api) {
+            plan.view.stops_api = true;
+            plan.view.unavailable =
+                Some(tr!("the whole API, for about 30 s; other services that this step changed on {hosts}", hosts));
+        }
         let restarts_etcd = |undo: &&UndoAction| matches!(undo, UndoAction::Recycle { recycle } if recycle.has_etcd());
         let members = self.begun.undo.iter().filter(restarts_etcd).map(UndoAction::host).collect();
         plan.restarts_members(members, self.cluster.members().count());

@@ -125,16 +125,7 @@ impl StepRow {
 
     /// What its plan makes unavailable, in a few words, and for about how long.
     pub fn interrupts(&self) -> Option<String> {
-        let plan = self.view()?;
-        let exact = plan.unavailable.as_deref()?;
-        // The text of a kind of step assumes that etcd can spare a voter.
-        let pauses =
-            |etcd: QuorumChange| etcd.before == etcd.after && etcd.before.margin() >= 0 && etcd.during.margin() < 0;
-        let what = if plan.quorum.is_some_and(pauses) {
-            trs!("etcd and the whole API")
-        } else {
-            texts::text(self.info.id.kind).interrupts.as_deref().unwrap_or(exact)
-        };
+        let what = interrupted(self.info.id.kind, self.view()?)?;
         Some(tr!("{what}, {time}", what, time = text::age(self.usual().as_secs())))
     }
 
@@ -186,6 +177,21 @@ pub fn as_text(act: &Shown) -> String {
     let host = act.host.as_ref().map_or_else(|| trs!("this machine").to_owned(), ToString::to_string);
     let commands = if act.commands.is_empty() { trs!("# (no command)") } else { act.commands.trim_end() };
     format!("# {host}: {}\n{commands}\n", act.title)
+}
+
+/// The few words for what a plan makes unavailable.
+fn interrupted<'a>(kind: &'static str, plan: &'a PlanView) -> Option<&'a str> {
+    let exact = plan.unavailable.as_deref()?;
+    // The text of a kind of step assumes that etcd can spare a voter, and that there is another apiserver.
+    let pauses =
+        |etcd: QuorumChange| etcd.before == etcd.after && etcd.before.margin() >= 0 && etcd.during.margin() < 0;
+    Some(if plan.quorum.is_some_and(pauses) {
+        trs!("etcd and the whole API")
+    } else if plan.stops_api {
+        trs!("the whole API")
+    } else {
+        texts::text(kind).interrupts.as_deref().unwrap_or(exact)
+    })
 }
 
 fn cleaned(plan: &PlanView) -> PlanView {
@@ -291,6 +297,13 @@ mod tests {
         };
         let folded = "(7)| line 7| line 8| line 9|-line 10|+line ten| line 11| line 12| line 13|(6)";
         assert_eq!(text().join("|"), folded);
+    }
+
+    #[test]
+    fn the_restart_of_the_only_apiserver_is_announced_as_an_outage() {
+        let plan = PlanView { unavailable: Some("an apiserver".into()), ..PlanView::default() };
+        assert_eq!(interrupted("encryption.add-key", &plan), Some("one apiserver at a time"));
+        assert_eq!(interrupted("encryption.add-key", &PlanView { stops_api: true, ..plan }), Some("the whole API"));
     }
 
     #[test]

@@ -236,6 +236,7 @@ pub fn join_plan(risk: Risk) -> PlanView {
         unavailable: (risk == Risk::Disruptive).then(|| {
             "etcd on master01 restarts: about 2 s without that member; if it leads, an election of about 1 s stalls every write".to_owned()
         }),
+        stops_api: false,
         quorum: Some(QuorumChange { before: voters(3, 3, 0), during: voters(4, 3, 0), after: voters(4, 4, 0) }),
         expected: Duration::from_secs(40),
         condition: None,

@@ -66,6 +66,7 @@
 "{path} is restored": "恢复 {path}"
 "a voter is removed only if the others keep quorum without it": "只有其余 voter 仍保有 quorum 时，才移除 voter"
 "services that this step changed on {hosts}": "此步骤在 {hosts} 上改动的服务"
+"the whole API, for about 30 s; other services that this step changed on {hosts}": "整个 API，约 30 秒；此步骤在 {hosts} 上改动的其他服务"
 "{name} is still an etcd member; check etcd's journal": "{name} 仍是 etcd 成员；检查 etcd 的 journal"
 "only {healthy} of the {all} remaining voters are healthy (unhealthy: {down})": "剩余 {all} 个 voter 中只有 {healthy} 个健康（不健康：{down}）"
 "if another voter fails during the rollback, etcd loses quorum": "如果回滚期间再有一个 voter 故障，etcd 会失去 quorum"

@@ -141,6 +141,7 @@
 "warning:": "警告："
 "rollback:": "回滚："
 "etcd and the whole API": "etcd 和整个 API"
+"the whole API": "整个 API"
 "--- no actions": "--- 没有操作"
 "--- undo": "--- 回滚"
 "until:": "期限："

@@ -255,6 +255,7 @@ impl StepOn<Node> for Rollout {
         }
         cx.add_detours(node, plan).await?;
         plan.view.unavailable = Some(unavailable(cx, &self.0, node));
+        plan.view.stops_api = self.0.answering(cx).all(|other| other.name == node.name);
         plan.note(if unit.is_some() {
             trs!("systemd starts the new apiserver when the old one has finished its open requests, which can take a minute")
         } else {

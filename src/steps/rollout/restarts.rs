@@ -209,11 +209,12 @@ impl HostRestarts {
         self.components.iter().any(is_pod)
     }
 
-    /// What these restarts interrupt in this cluster.
-    pub(in crate::steps) fn impact(cx: &Ctx, hosts: &[Self]) -> Option<String> {
+    /// Tells the operator what these restarts interrupt in this cluster.
+    pub(in crate::steps) fn announce(cx: &Ctx, hosts: &[Self], plan: &mut Plan) {
         let any = |has: &dyn Fn(&Self) -> bool| hosts.iter().any(has);
         let restarts = |programs: &[Program]| any(&|host| !host.of(programs).is_empty());
-        let servers = match (cx.answering().count() == 1, restarts(&[Program::Etcd])) {
+        let is_alone = cx.answering().count() == 1;
+        let servers = match (is_alone, restarts(&[Program::Etcd])) {
             (true, _) => trs!("the whole API, for about 30 s"),
             (false, true) => trs!("one master at a time, for about 30 s"),
             (false, false) => trs!("one apiserver at a time, for about 30 s"),
@@ -228,7 +229,8 @@ impl HostRestarts {
             restarts(&LEADERS).then_some(trs!("the scheduler and the controllers, for about 20 s")),
         ];
         let parts = parts.into_iter().flatten().collect::<Vec<_>>().join("; ");
-        (!parts.is_empty()).then(|| tr!("{parts}. Pods keep running", parts))
+        plan.view.unavailable = (!parts.is_empty()).then(|| tr!("{parts}. Pods keep running", parts));
+        plan.view.stops_api = is_alone && restarts(&SERVERS);
     }
 }
 
@@ -249,7 +251,7 @@ pub struct Restarts<'a> {
 
 impl Restarts<'_> {
     pub async fn plan(&self, cx: &Ctx, plan: &mut Plan) {
-        plan.view.unavailable = HostRestarts::impact(cx, self.hosts);
+        HostRestarts::announce(cx, self.hosts, plan);
         let reload = |host: &HostRestarts| RunOps {
             host: host.node.name.clone(),
             title: Do::DaemonReload.summary(),

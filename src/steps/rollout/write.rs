@@ -138,7 +138,7 @@ fn write_all(cx: &Ctx, idle: &[HostName], hosts: Vec<Planned<'_>>, batches: Batc
                 restarts.hasten_pods();
                 plan.in_parallel(vec![writes]);
                 restarts.plan_alone(cx, plan);
-                plan.view.unavailable = HostRestarts::impact(cx, &[restarts]);
+                HostRestarts::announce(cx, &[restarts], plan);
             }
             None if node.role == Role::Worker => workers.push(writes),
             None => masters.push(writes),
@@ -155,7 +155,7 @@ impl Progress {
     /// The first node with a kubelet goes alone, and so does each master.
     async fn host_by_host(&self, cx: &Ctx, hosts: Vec<Planned<'_>>, batches: Batches, plan: &mut Plan) -> Result<()> {
         let all = || hosts.iter().map(|(host, _)| &host.restarts);
-        let impact = HostRestarts::impact(cx, &all().cloned().collect::<Vec<_>>());
+        let due: Vec<_> = all().cloned().collect();
         let members = hosts.iter().filter(|(host, _)| self.restarts_etcd(host));
         let members: Vec<_> = members.map(|(_, writes)| writes.host.clone()).collect();
         let first = all().position(HostRestarts::has_outdated_kubelet).map_or(0, |at| at + 1);
@@ -191,7 +191,7 @@ impl Progress {
         if !restarted.is_empty() {
             plan.wait(NodesReady::of(&at, &restarted), SETTLES);
         }
-        plan.view.unavailable = impact;
+        HostRestarts::announce(cx, &due, plan);
         plan.restarts_members(members, cx.cluster.members().count());
         Ok(())
     }

@@ -60,7 +60,7 @@ impl StepOn<Node> for Restart {
     async fn preview(&self, cx: &Ctx, master: &Node, _: Self::State, plan: &mut Plan) -> Result<()> {
         let (component, path) = apiserver(cx, master)?;
         let restarts = [HostRestarts::with(master, [component])];
-        plan.view.unavailable = HostRestarts::impact(cx, &restarts);
+        HostRestarts::announce(cx, &restarts, plan);
         restarts[0].plan_alone(cx, plan);
         plan.undo_run(&master.name, cx.restore(&CERTS, &path));
         undo_restarts(cx, &restarts, plan);

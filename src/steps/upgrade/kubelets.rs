@@ -233,7 +233,7 @@ impl<T: Target> StepOn<T> for Kubelets {
             }
         }
         if let Some(pods) = &work.pods {
-            plan.view.unavailable = HostRestarts::impact(cx, std::slice::from_ref(pods));
+            HostRestarts::announce(cx, std::slice::from_ref(pods), plan);
             if !pods.of(&[Program::Etcd]).is_empty() {
                 plan.restarts_members(vec![pods.node.name.clone()], cx.cluster.members().count());
             }

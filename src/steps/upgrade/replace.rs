@@ -273,8 +273,9 @@ impl<T: Target> StepOn<T> for Replace {
         let restarts = due.units.iter().filter_map(|unit| {
             Some(HostRestarts::with(&unit.host, [manifests::component(cx, &unit.host, unit.program).ok()?]))
         });
-        plan.view.unavailable =
-            plan.view.unavailable.take().or(HostRestarts::impact(cx, &restarts.collect::<Vec<_>>()));
+        if plan.view.unavailable.is_none() {
+            HostRestarts::announce(cx, &restarts.collect::<Vec<_>>(), plan);
+        }
         for member in self.hosts.iter().filter(|_| self.is_etcd()) {
             // Only a rollout on probation runs the proofs itself.
             if due.is_final && due.units.is_empty() {

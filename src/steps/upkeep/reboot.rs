@@ -226,6 +226,7 @@ impl<T: Target> StepOn<T> for Reboot {
                 plan.restarts_members(vec![host.name.clone()], cx.cluster.members().count());
             }
             if self.is_outage(cx) {
+                plan.view.stops_api = true;
                 plan.view.unavailable = Some(tr!(
                     "the whole API, until {host} is back. Pods on other nodes keep running",
                     host = host.name

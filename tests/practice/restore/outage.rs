@@ -1,6 +1,7 @@
 //! A cluster of three masters to break, and two machines from which to restore it.
 
 use std::{
+    collections::BTreeMap,
     future::pending,
     path::PathBuf,
     sync::{Arc, Mutex},
@@ -15,6 +16,7 @@ use banister::{
         Confirmed, Event, Operator, Outcome,
         confirm::{Choice, ConfirmRequest, Failure},
         event::StepState,
+        plan::PlanView,
         questions::Style,
     },
     inspect::{
@@ -79,6 +81,13 @@ impl Kill {
     }
 }
 
+/// Someone else, who changes the objects after each operation with these words.
+#[derive(Clone, Copy)]
+pub struct Meddler {
+    pub after: &'static str,
+    pub change: fn(&mut Store),
+}
+
 pub struct Outage {
     pub desk: TestCluster,
     pub file: Arc<Cluster>,
@@ -87,6 +96,8 @@ pub struct Outage {
     pub style: Style,
     /// For the next command.
     pub kill: Option<Kill>,
+    /// For the next command.
+    pub meddler: Option<Meddler>,
     pub has_referee: bool,
     /// Whether each run must leave the applications' data and budgets intact.
     pub spares_applications: bool,
@@ -107,6 +118,8 @@ pub struct Told {
     /// The kinds of the steps of this run, followed by those that it forecasts for the later stages.
     pub announced: Vec<&'static str>,
     pub later_steps: usize,
+    /// The last plan of each kind of step.
+    pub plans: BTreeMap<&'static str, Arc<PlanView>>,
 }
 
 impl Told {
@@ -152,6 +165,7 @@ impl Outage {
             machine: "a",
             style: Style::Flags,
             kill: None,
+            meddler: None,
             has_referee: true,
             spares_applications: true,
             pause: Duration::from_secs(1),
@@ -250,6 +264,7 @@ impl Outage {
                 then: None,
                 announced: Vec::new(),
                 later_steps: 0,
+                plans: BTreeMap::new(),
             };
         };
         let practice = &self.desk.practice;
@@ -258,6 +273,7 @@ impl Outage {
             practice: practice.clone(),
             style: self.style,
             kill: self.kill.take(),
+            meddler: self.meddler.take(),
             killed: Notify::new(),
             referee: self.has_referee.then(|| practice.with(|world| Referee::of(world, may_end_quorum)).into()),
             notes: Mutex::default(),
@@ -282,8 +298,10 @@ impl Outage {
         if self.style != Style::Flags {
             lines.extend(assert_all_fit(&prepared, &notes.questions));
         }
+        let mut plans = BTreeMap::new();
         while let Ok(event) = sent.try_recv() {
             match event {
+                Event::Preview(id, plan) => plans.extend([(id.kind, plan)]),
                 Event::State(id, StepState::AlreadyDone(seen)) if id.kind == "verify.final" => lines.push(seen),
                 Event::Remark(_, remark) => lines.extend(remark.task().map(str::to_owned)),
                 Event::Verified(id, results) if id.kind == "change.finish" => lines.extend(results),
@@ -296,6 +314,7 @@ impl Outage {
         Told {
             announced: prepared.steps.iter().map(|step| step.about().kind).chain(later).collect(),
             later_steps: prepared.later_steps(),
+            plans,
             outcome: ending.map(|ending| ending.outcome),
             text: lines.join("\n"),
             operations: notes.operations,
@@ -361,6 +380,7 @@ struct Attendant {
     practice: Practice,
     style: Style,
     kill: Option<Kill>,
+    meddler: Option<Meddler>,
     killed: Notify,
     referee: Option<Mutex<Referee>>,
     notes: Mutex<Notes>,
@@ -383,6 +403,9 @@ impl Hook for Attendant {
 
     async fn after(&self, change: &Mutation) -> Reply {
         let operation = format!("{}: {}", change.host, change.what);
+        if let Some(meddler) = self.meddler.filter(|meddler| operation.contains(meddler.after)) {
+            self.practice.with(|world| world.kube.stores.values_mut().for_each(meddler.change));
+        }
         let wrong = self.practice.with(|world| self.referee.as_ref()?.lock().unwrap().look(world));
         self.notes.lock().unwrap().wrong.extend(wrong.map(|wrong| format!("{operation}: {wrong}")));
         self.notes.lock().unwrap().operations.push(operation);

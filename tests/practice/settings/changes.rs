@@ -7,7 +7,7 @@ use banister::{
     procedures::{Task, Undo},
 };
 
-use super::{Outage, cluster, get, serving, set, stored, timers, unset};
+use super::{Outage, cluster, get, serving, set, small, stored, timers, unset, without_referee};
 use crate::support::sample::sample;
 
 const OF_ALL: [&str; 5] = [
@@ -51,6 +51,30 @@ async fn a_repeated_change_restarts_nothing_and_unset_removes_it() {
     outage.finish(unset("apiserver.event-ttl")).await;
     assert_eq!(serving(&outage, "kube-apiserver", "event-ttl", None), 3);
     assert!(!stored(&outage, "kubeadm-config").contains("event-ttl"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_diff_has_the_lines_that_its_configmap_already_has_for_another_component() {
+    let mut outage = cluster("kubeadm");
+    outage.finish(set("scheduler.kube-api-burst=60")).await;
+    let told = outage.finish(set("controller-manager.kube-api-burst=60")).await;
+    let [diff] = &told.plans["config.store"].diffs[..] else { panic!("not one diff") };
+    let count = |text: &str| text.matches("kube-api-burst").count();
+    assert_eq!(count(&diff.after), count(diff.before.as_ref().unwrap()) + 1, "{diff:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_restart_of_a_single_apiserver_stops_the_api() {
+    for (masters, setting, stops_api) in
+        [(1, "apiserver.event-ttl=2h", true), (1, "scheduler.v=3", false), (3, "apiserver.event-ttl=2h", false)]
+    {
+        let mut scenario = small("kubeadm");
+        scenario.cluster["masters"].as_sequence_mut().unwrap().truncate(masters);
+        let mut outage = without_referee(&scenario);
+        for told in [outage.finish(set(setting)).await, outage.finish(Undo).await] {
+            assert_eq!(told.plans["config.apply"].stops_api, stops_api, "{masters} masters, {setting}");
+        }
+    }
 }
 
 async fn change_each_component(layout: &str) -> String {

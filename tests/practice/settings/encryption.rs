@@ -6,14 +6,14 @@ use banister::{
     app::Home,
     engine::Outcome,
     inspect::encryption::Status,
-    practice::Fault,
+    practice::{Fault, kube::objects::Store},
     procedures::{BackUp, Encrypt},
     steps::encryption::Wanted,
 };
 
 use super::{Outage, cluster, let_timers_fire, small, stored, timers, without_referee};
 use crate::{
-    practice::restore::outage::{Kill, MASTERS, from, overwriting},
+    practice::restore::outage::{Kill, MASTERS, Meddler, from, overwriting},
     support::sample::{quick_or_full, sample},
 };
 
@@ -135,6 +135,21 @@ async fn the_old_key_stays_while_a_secret_needs_it() {
     assert_eq!(keys_in_etcd(&outage).len(), 2);
     assert_readable(&outage, "after the failure");
     outage.desk.practice.with(|world| denial.fix(world, &outage.file));
+    outage.finish(ROTATE).await;
+    assert_replaced(&outage, &old, "after the second run");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_provider_is_dropped_if_a_secret_has_lost_the_new_key_since_it_was_encrypted() {
+    let mut outage = cluster("old-key");
+    let old = keys_in_etcd(&outage);
+    let change = |store: &mut Store| {
+        let path = "/api/v1/namespaces/apps/secrets/ci";
+        store.put(path, store.objects[path].value.clone(), 0, "");
+    };
+    outage.meddler = Some(Meddler { after: "etcd defrag", change });
+    outage.run_all(ROTATE).await.says("They would be unreadable without the old key");
+    assert_readable(&outage, "after the refusal");
     outage.finish(ROTATE).await;
     assert_replaced(&outage, &old, "after the second run");
 }
