@@ -148,7 +148,7 @@ async fn no_provider_is_dropped_if_a_secret_has_lost_the_new_key_since_it_was_en
         store.put(path, store.objects[path].value.clone(), 0, "");
     };
     outage.meddler = Some(Meddler { after: "etcd defrag", change });
-    outage.run_all(ROTATE).await.says("They would be unreadable without the old key");
+    outage.run_all(ROTATE).await.says("encryption.drop-keys: blocked: etcd still has objects without the new key");
     assert_readable(&outage, "after the refusal");
     outage.finish(ROTATE).await;
     assert_replaced(&outage, &old, "after the second run");
