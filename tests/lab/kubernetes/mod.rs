@@ -58,8 +58,9 @@ fn becomes_five(lab: &Lab) {
     assert_nothing_left_by(lab, &desk, || desk.add_all(&lab.cluster_file(), "all"));
 }
 
-/// The scale-out of the gate. It has one worker, because each host takes processor time from the five control planes.
+/// It has one worker, because each host takes processor time from the five control planes.
 #[test]
+#[ignore = "release tier"]
 fn three_masters_become_five() {
     becomes_five(&Lab::kubernetes(3, 2, 1));
 }
