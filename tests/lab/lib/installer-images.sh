@@ -47,12 +47,12 @@ build_stand_ins() {
 
 # The next two run in the builder, where /mnt has the programs.
 place_kubespray() {
-  install /mnt/kube/{kubeadm,kubelet,kubectl,crictl,etcd,etcdctl,etcdutl} /usr/local/bin/
+  install /mnt/kube/kube{adm,let,ctl} /mnt/runtime/crictl /mnt/etcd/* /usr/local/bin/
 }
 
 place_kubeasz() {
-  install -D --target-directory /opt/kube/bin /mnt/kube/{kube-*,kubelet,kubectl,crictl,etcd*}
-  install -D --target-directory /opt/kube/bin/containerd-bin /mnt/kube/{containerd*,ctr}
+  install -D --target-directory /opt/kube/bin /mnt/kube/kube{-*,let,ctl} /mnt/runtime/crictl /mnt/etcd/*
+  install -D --target-directory /opt/kube/bin/containerd-bin /mnt/runtime/{containerd*,ctr}
   install -D /mnt/stand-ins/nginx /etc/kube-lb/sbin/kube-lb
   install /mnt/cni/calico* /opt/cni/bin/
   printf '#!/bin/sh\necho "there is no calico in the lab" >&2\nexit 1\n' | install /dev/stdin /opt/kube/bin/calicoctl
@@ -75,6 +75,7 @@ installer_image() {
   say "making the image of the hosts of $1"
   remove_builder
   in_docker run --name "$KUBEADM_BUILDER" --network none --volume "$LAB_KUBE_BIN:/mnt/kube:ro" \
+    --volume "$KUBEADM_RUNTIME:/mnt/runtime:ro" --volume "$LAB_ETCD_BIN:/mnt/etcd:ro" \
     --volume "$LAB_STAND_INS:/mnt/stand-ins:ro" --volume "$LAB_CNI:/mnt/cni:ro" "$KUBEADM_IMAGE" bash -ec "$script"
   in_docker commit --change 'CMD ["/usr/local/sbin/lab-init"]' "$KUBEADM_BUILDER" "$INSTALLER_IMAGE" >/dev/null
   remove_builder
