@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154
 # Replaces the binary $target with that of $stage, together with the $tools if the host has them. The old ones
-# are kept beside $stage, in a directory with their own version. Nothing restarts.
+# are kept beside $stage, in a directory with their own version. Directories of still older versions are deleted. Nothing restarts.
 set -eu
 
 each_binary() {
@@ -30,6 +30,7 @@ replace() {
   mv -- "$real.banister" "$real"
 }
 
+replaced=$(version_of "$target")
 each_binary keep
 if [ "${target##*/}" = kubelet ] && [ -d "$stage/packages" ]; then
   set -- "$stage"/packages/*
@@ -48,3 +49,10 @@ if [ "${target##*/}" = kubelet ] && [ -d "$stage/packages" ]; then
 fi
 each_binary replace
 [ "$(version_of "$target")" = "$version" ] || { echo "$stage has no ${target##*/} $version" >&2; exit 1; }
+
+# A repeated installation no longer knows which version is the way back.
+[ -n "$replaced" ] && [ "$replaced" != "$version" ] || exit 0
+printf '%s\n' "${stage%v*}"v[0-9]* "${stage%v*}v$replaced" | sort -V | while read -r dir; do
+  case $dir in "$stage" | "${stage%v*}v$replaced") break ;; esac
+  rm -rf --one-file-system -- "$dir"
+done

@@ -143,7 +143,7 @@ impl Proof {
                 })
             }
             Claim::HasVersion(program, wanted) => {
-                let running = HostVersions::read(&observer.remote, &self.host).await.map_err(text)?;
+                let running = HostVersions::read(&observer.remote, &self.host, &[*program]).await.map_err(text)?;
                 need(running.version(*program) == Some(*wanted), || {
                     tr!("{name} does not run in version {wanted}", name = program.name(), wanted)
                 })

@@ -75,6 +75,19 @@ impl Recycle {
         })
     }
 
+    /// Ends the outdated ones among the running processes, and starts the stopped units.
+    pub(super) async fn end(&self, cx: &ActionContext, running: &[Component]) -> Result<(), ActionError> {
+        for part in &self.parts {
+            let own: Vec<_> = running.iter().filter(|one| part.has(one)).collect();
+            let mut ops: Vec<_> = own.iter().filter_map(|one| Some(self.op(part, self.must_end(one)?))).collect();
+            ops.extend(unit_of(part).filter(|_| own.is_empty()).map(|unit| Do::from(RestoreOp::LaunchUnit { unit })));
+            for op in ops {
+                run_op(cx, &HostName::new(&self.host), &op.into()).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Hands over etcd's leadership. Returns whether the member is part of a quorum.
     async fn step_down(&self, cx: &ActionContext, host: &HostName) -> Result<bool, ActionError> {
         let Ok(seen) = cx.etcd.look().await else { return Ok(false) };
@@ -151,16 +164,14 @@ impl Action for Recycle {
         let running = Part::running(&cx.reader(), host, &self.parts).await?;
         let ended: Vec<_> = running.iter().filter_map(|one| self.must_end(one)).collect();
         let was_voting = self.has_etcd() && !ended.is_empty() && self.step_down(cx, host).await?;
-        let detours = if ended.is_empty() { Vec::new() } else { self.detours.clone() };
-        BeginDetours(detours.clone()).run(cx).await?;
-        for part in &self.parts {
-            let own: Vec<_> = running.iter().filter(|one| part.has(one)).collect();
-            let mut ops: Vec<_> = own.iter().filter_map(|one| Some(self.op(part, self.must_end(one)?))).collect();
-            ops.extend(unit_of(part).filter(|_| own.is_empty()).map(|unit| Do::from(RestoreOp::LaunchUnit { unit })));
-            for op in ops {
-                run_op(cx, host, &op.into()).await?;
-            }
+        let mut detours = self.detours.clone();
+        if ended.is_empty() {
+            // An earlier action can have begun these.
+            detours.retain(Detour::pauses_server);
+        } else {
+            BeginDetours(detours.clone()).run(cx).await?;
         }
+        self.end(cx, &running).await?;
         let timer = Timer::start(SETTLES, Duration::from_millis(750));
         let wait = async {
             poll(cx, timer, || self.check_processes(cx, host, &ended)).await?;

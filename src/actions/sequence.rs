@@ -46,7 +46,7 @@ pub(super) fn shown_together<'a>(batch: impl Iterator<Item = (&'a HostName, Vec<
         (host, actions.into_iter().map(|shown| shown.commands).collect::<Vec<_>>().join("\n\n"))
     }));
     let title = tr!(
-        "{n} workers in parallel: {actions} ({names})",
+        "{n} hosts in parallel: {actions} ({names})",
         n = names.len(),
         actions = titles.unwrap_or_default(),
         names = names.join(", ")

@@ -38,10 +38,15 @@ impl ShortCommand {
     }
 
     /// Joins the commands of hosts that work in parallel. Their order does not matter, so equal ones become neighbors.
+    /// The `kubectl` commands with which each host ends come after those of all hosts.
     pub(super) fn in_parallel(hosts: impl Iterator<Item = Vec<Self>>) -> Vec<Self> {
         let mut hosts: Vec<_> = hosts.collect();
+        let mut last = Vec::new();
+        for own in &mut hosts {
+            last.extend(own.split_off(own.iter().rposition(|one| !one.hosts.is_empty()).map_or(0, |at| at + 1)));
+        }
         hosts.sort_by(|a, b| a.iter().map(|one| &one.text).cmp(b.iter().map(|one| &one.text)));
-        merged(hosts.iter().flatten())
+        merged(hosts.iter().flatten().chain(&last))
     }
 }
 

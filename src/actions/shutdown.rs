@@ -1,15 +1,37 @@
-//! Restarts an apiserver to see whether it shuts down gracefully.
+//! The graceful shutdown of an apiserver.
 
 use std::time::Duration;
 
-use super::{Action, ActionContext, ActionError, Shown, fail, recycle::Recycle};
+use super::{Action, ActionContext, ActionError, Shown, fail, recycle::Recycle, restore::processes::Part};
 use crate::{
+    cluster::HostName,
     guard::Impact,
     remote::kube::{KubeError, KubeLook},
 };
 
 const PAUSE: Duration = Duration::from_millis(500);
 
+/// Ends an apiserver that has a shutdown delay, without waiting for the next one. A kubelet that has just started would kill an
+/// outdated pod after 2 s, and a second SIGTERM ends an apiserver at once.
+#[derive(Debug)]
+pub struct ShutDown(pub Recycle);
+
+impl Action for ShutDown {
+    fn impacts(&self) -> Vec<Impact> {
+        self.0.impacts()
+    }
+
+    fn shown(&self) -> Shown {
+        let title = tr!("shut down kube-apiserver with its delay of {seconds} s", seconds = self.0.delay);
+        Shown { title, ..self.0.shown() }
+    }
+
+    async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
+        self.0.end(cx, &Part::running(&cx.reader(), &HostName::new(&self.0.host), &self.0.parts).await?).await
+    }
+}
+
+/// Restarts an apiserver to see whether it shuts down gracefully.
 #[derive(Debug)]
 pub struct WatchShutdown(pub Recycle);
 

@@ -7,6 +7,8 @@ use std::{
     time::Duration,
 };
 
+use jiff::Timestamp;
+
 use super::{
     files::{Entry, Files},
     host_clock::HostClock,
@@ -111,7 +113,8 @@ impl Host {
     /// Creates a running host with an empty disk.
     pub fn new(name: HostName, address: IpAddr, role: Role, free: u64, first_pid: u32) -> Self {
         let clock = HostClock::default();
-        let mut files = Files::new(free, clock.now());
+        // Only files with the same modification time share their memory.
+        let mut files = Files::new(free, Timestamp::from_second(clock.now().as_second()).unwrap_or_default());
         // Cannot fail on an empty disk. `/run` holds files that real hosts keep in memory.
         let _ = files.make_dirs(Path::new("/run"), 0o755);
         let _ = files.make_dirs(Path::new(lock::DIR), 0o700);
@@ -213,7 +216,7 @@ impl Host {
             "Changing to the requested",
             "Failed to set up mount namespacing",
         ];
-        let time = jiff::Timestamp::from_millisecond(at).unwrap_or_default();
+        let time = Timestamp::from_millisecond(at).unwrap_or_default();
         let time = time.strftime(time_format);
         let pid = self.units.get(unit).map_or(0, |u| u.last_pid);
         // systemd's own messages about a unit are in the journal of the unit, too.

@@ -17,10 +17,10 @@ fn workers_change_in_batches_and_the_cluster_stays_whole() {
         desk.run(&arguments, &lab.cluster_file_of(masters, "")).with_code(0)
     };
 
-    run(&APPLY, 4).saying("2 workers in parallel: write").saying("worker 2 to 3 of 3");
+    run(&APPLY, 4).saying("2 hosts in parallel: write").saying("worker 2 to 3 of 3");
     lab.check(4);
-    run(&UNDO, 4).saying("2 workers in parallel: restore");
+    run(&UNDO, 4).saying("2 hosts in parallel: restore");
     lab.check(3);
-    run(&RENEW_ALL, 3).saying("2 workers in parallel");
+    run(&RENEW_ALL, 3).saying("2 hosts in parallel");
     lab.check(3);
 }

@@ -177,7 +177,10 @@ impl Lab {
         let (rest, workers) = rest.split_at(rest.find("workers:\n").unwrap_or(rest.len()));
         let hosts: Vec<_> = rest.lines().filter(|l| l.starts_with("  - ")).map(|l| format!("{l}\n")).collect();
         let path = self.state().join("other.yaml");
-        let masters = hosts[..masters].concat();
+        let mut masters = hosts[..masters].concat();
+        if !self.etcd_hosts.is_empty() {
+            masters += &format!("etcd:\n{}", hosts[self.all_masters().len()..][..self.with_etcd().len()].concat());
+        }
         std::fs::write(&path, format!("{head}{more}masters:\n{masters}{workers}")).expect("a file");
         path
     }
@@ -194,6 +197,11 @@ impl Lab {
     /// Hosts that are part of the cluster.
     pub fn nodes(&self) -> Vec<&Host> {
         self.masters.iter().chain(&self.workers).collect()
+    }
+
+    /// The hosts on which the lab has started etcd.
+    pub fn with_etcd(&self) -> &[Host] {
+        self.etcd_hosts.split_last().map_or(&self.masters, |(_bare, members)| members)
     }
 
     pub fn all(&self) -> Vec<&Host> {

@@ -48,12 +48,14 @@ fn run(name: &str, home: &Path, args: &[&str], code: i32) {
     );
 }
 
-/// Three masters become five. Time and memory include those of the simulated hosts.
+/// Three masters become five, and an upgrade is planned. Time and memory include those of the simulated hosts.
 pub fn workers() {
     for size in SIZES {
         let args = ["practice", "--no-tui", "--fast", "--auto-approve", "all", "--workers", &size.to_string()];
         run(&format!("{size} workers"), tempfile::tempdir().unwrap().path(), &args, 0);
     }
+    let args = ["practice", "upgrade", "--dry-run", "--fast", "--workers", "5000"];
+    run("the plan of an upgrade with 5000 workers", tempfile::tempdir().unwrap().path(), &args, 0);
 }
 
 /// The same on a clock that only waits advance, as if each host had its own processor. A command takes 20 ms.

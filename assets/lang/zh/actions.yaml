@@ -268,7 +268,7 @@
 "etcd: save a snapshot of {name} to {file} (0600)": "etcd：把 {name} 的快照保存到 {file}（0600）"
 "the snapshot of {name} has a wrong checksum; run again": "{name} 的快照校验和不正确；重新运行"
 "\n#   but change the subject to CN={name}": "\n#   但主体改为 CN={name}"
-"{n} workers in parallel: {actions} ({names})": "{n} 个 worker 并行：{actions}（{names}）"
+"{n} hosts in parallel: {actions} ({names})": "{n} 台主机并行：{actions}（{names}）"
 "# {host}: same as on {first}": "# {host}：与 {first} 相同"
 "#   but line {number} is: {line}": "#   但第 {number} 行是：{line}"
 "restart {name} on {n} hosts in parallel, because it cannot reach the API": "{name} 已无法访问 API，因此在 {n} 台主机上并行重启"

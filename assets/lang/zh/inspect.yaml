@@ -1151,6 +1151,7 @@
 "restart whatever is still down: {names}": "重启仍未恢复的组件：{names}"
 "enable {name}": "启用 {name}"
 "restart {name}": "重启 {name}"
+"shut down kube-apiserver with its delay of {seconds} s": "关闭 kube-apiserver，并等待 {seconds} 秒的关闭延迟"
 "a new key": "新私钥"
 "issued for {subject} by the CA {ca}": "由 CA {ca} 为 {subject} 签发"
 "unchanged, except that the server is now {server}": "内容不变，只把服务器改为 {server}"

@@ -1236,6 +1236,7 @@
 "{n} hosts have rebooted, and work again": "{n} 台主机已重启并恢复正常"
 "its apiserver is not ready: {why}": "其 apiserver 未就绪：{why}"
 "The other masters must carry the load while one is down.": "一台 master 停机期间，其他 master 必须承担负载。"
+"the same in {n} more batches: {hosts}": "其余 {n} 批执行相同的命令：{hosts}"
 "the cordon is as it was before": "调度状态与之前相同"
 "{host} has not rebooted, and its cordon is as it was before": "{host} 没有重启，调度状态与之前相同"
 "not rebooted and back in service yet: {hosts}": "尚未完成重启并恢复服务：{hosts}"

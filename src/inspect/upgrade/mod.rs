@@ -8,4 +8,4 @@ mod versions;
 pub use apis::removed_apis;
 pub use files::{LocalFile, LocalFiles};
 pub use removed::{dropped_flags, removed_settings};
-pub use versions::{Addon, HostVersions, Part, Versions, with_version};
+pub use versions::{Addon, HostVersions, Part, UPGRADED, Versions, with_version};

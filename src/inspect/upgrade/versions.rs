@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The components that an upgrade replaces.
-const UPGRADED: [Program; 6] = [
+pub const UPGRADED: [Program; 6] = [
     Program::Etcd,
     Program::Apiserver,
     Program::ControllerManager,
@@ -43,8 +43,10 @@ pub struct HostVersions {
 }
 
 impl HostVersions {
-    pub async fn read(remote: &Reader, host: &HostName) -> Result<Self, RemoteError> {
-        Self::of(remote, host, read_running(remote, host).await?.iter()).await
+    /// Each of the `programs` has to start once to print its version, which takes about 0.15 s.
+    pub async fn read(remote: &Reader, host: &HostName, programs: &[Program]) -> Result<Self, RemoteError> {
+        let running = read_running(remote, host).await?;
+        Self::of(remote, host, running.iter().filter(|one| programs.contains(&one.program))).await
     }
 
     async fn of<'c>(

@@ -61,6 +61,7 @@ impl Progress {
             .then(|| ApiserverHealthy(cx.api_at(&restarts.node)));
         plan.on_probation(host, timer, recovery, |plan| {
             if !progress.files.is_empty() {
+                restarts.withdraw(cx, plan);
                 plan.in_parallel(vec![writes.clone()]);
             }
             restarts.plan_alone(cx, plan);

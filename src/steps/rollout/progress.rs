@@ -12,6 +12,7 @@ use super::{
 use crate::{
     change::{FileChange, Order, Proof, Rollout},
     inspect::{Runs, read_running, side_by_side, transition::ProcessId},
+    remote::Program,
     steps::prelude::*,
 };
 
@@ -124,9 +125,11 @@ impl HostProgress {
             }
             if new.any(|(change, _)| change.defines == Some(running.program) || is_defined_by(installed, change.path()))
             {
-                match installed.runs {
-                    Runs::Unit(_) => restarts.has_new_units = true,
-                    _ => restarts.hasten_pods(),
+                if let Runs::Unit(_) = installed.runs {
+                    restarts.has_new_units = true;
+                } else {
+                    restarts.hasten_pods();
+                    restarts.can_stop_first |= running.program == Program::Apiserver;
                 }
             }
         }

@@ -15,6 +15,7 @@ use crate::{
         restart_in_pod::RestartInPod,
         restore::Part,
         run::RunOps,
+        shutdown::ShutDown,
     },
     cluster::Role,
     inspect::{Component, Runs, transition::ProcessId},
@@ -50,6 +51,8 @@ pub struct HostRestarts {
     pub(in crate::steps) containers: Vec<(RestartInPod, ProcessId)>,
     /// Whether systemd has to read the units again.
     pub(in crate::steps) has_new_units: bool,
+    /// Whether the apiserver may end before the files are written, because it reads none of them, or kubelet replaces it anyway.
+    pub(in crate::steps) can_stop_first: bool,
 }
 
 impl HostRestarts {
@@ -61,6 +64,7 @@ impl HostRestarts {
             containers: Vec::new(),
             kubelet_process: None,
             has_new_units: false,
+            can_stop_first: false,
         }
     }
 
@@ -89,6 +93,7 @@ impl HostRestarts {
         };
         if !self.of(&[Program::Etcd]).is_empty() && self.of(&[Program::Apiserver]).is_empty() {
             self.components.extend(running.iter().find(depends).cloned());
+            self.can_stop_first = self.of(&[Program::Etcd]).into_iter().any(is_pod);
         }
     }
 
@@ -143,13 +148,18 @@ impl HostRestarts {
         })
     }
 
-    /// Begins the detours before kubelet gets a reason to stop the static pod of one of these programs. Requests would otherwise
-    /// hang or fail. The restart of the apiserver ends the detours.
-    pub(in crate::steps) fn avoid_pods(&self, cx: &Ctx, programs: &[Program], plan: &mut Plan) {
-        let restart = self.recycle_outdated(cx, &SERVERS).filter(|_| self.of(programs).into_iter().any(is_pod));
-        let detours: Vec<_> = restart.into_iter().flat_map(|one| one.detours).filter(Detour::pauses_server).collect();
-        if !detours.is_empty() {
+    /// Takes a serving apiserver out of service before kubelet gets a reason to stop it or its etcd. Requests would otherwise hang
+    /// or fail. The restart of the apiserver ends the detours.
+    pub(in crate::steps) fn withdraw(&self, cx: &Ctx, plan: &mut Plan) {
+        let Some(mut restart) = self.recycle_outdated(cx, &[Program::Apiserver]) else { return };
+        let mut detours = std::mem::take(&mut restart.detours);
+        detours.retain(Detour::pauses_server);
+        if !detours.is_empty() && (self.can_stop_first || self.of(&[Program::Etcd]).into_iter().any(is_pod)) {
             plan.add(BeginDetours(detours));
+        }
+        let serves = self.of(&[Program::Apiserver]).iter().any(|one| is_pod(one) && one.is_listening());
+        if self.can_stop_first && serves && restart.delay > 0 && cx.answering().count() > 1 {
+            plan.add(ShutDown(restart));
         }
     }
 

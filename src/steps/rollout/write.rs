@@ -136,6 +136,8 @@ fn write_all(cx: &Ctx, idle: &[HostName], hosts: Vec<Planned<'_>>, batches: Batc
             Some(apiserver) => {
                 let mut restarts = HostRestarts::with(node, [apiserver]);
                 restarts.hasten_pods();
+                restarts.can_stop_first = true;
+                restarts.withdraw(cx, plan);
                 plan.in_parallel(vec![writes]);
                 restarts.plan_alone(cx, plan);
                 HostRestarts::announce(cx, &[restarts], plan);
@@ -171,14 +173,12 @@ impl Progress {
                 .filter(|host| host.has_outdated_kubelet())
                 .filter_map(|host| cx.node_of(&host.node))
                 .collect();
-            for (host, _) in group.iter().filter(|(host, _)| !host.files.is_empty()) {
-                host.restarts.avoid_pods(cx, &[Program::Etcd], plan);
-            }
             if self.rollout.order == Order::OnProbation {
                 let batch = group.iter().map(|one| OnHost { host: one.1.host.clone(), changes: vec![one] });
                 plan.batch(batch.collect(), |plan, (host, writes)| self.plan_probation(cx, host, writes, plan));
             } else {
                 let written = group.iter().filter(|(host, _)| !host.files.is_empty());
+                written.clone().for_each(|(host, _)| host.restarts.withdraw(cx, plan));
                 plan.in_parallel(written.map(|(_, writes)| writes.clone()).collect());
                 let batch = restarts().map(|host| OnHost { host: host.node.name.clone(), changes: vec![host] });
                 plan.batch(batch.collect(), |plan, host| host.plan_alone(cx, plan));

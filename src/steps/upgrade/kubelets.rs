@@ -58,7 +58,9 @@ impl Kubelets {
             matches!(one.runs, Runs::StaticPod(_))
                 && (one.program == Program::Etcd || CONTROL_PLANE.contains(&one.program))
         });
-        Ok((!running.is_empty()).then(|| HostRestarts::with(master, &running)))
+        let mut pods = HostRestarts::with(master, &running);
+        pods.can_stop_first = true;
+        Ok((!running.is_empty()).then_some(pods))
     }
 }
 
@@ -103,6 +105,9 @@ impl Planning<'_> {
         let tools = tools_of(Program::Kubelet).iter().map(ToString::to_string).collect();
         plan.run(name, UpgradeOp::Install { stage: Stage::of(Program::Kubelet, version), target, tools });
         plan.run(name, Do::DaemonReload);
+        if let Some(pods) = self.pods.as_ref().filter(|_| version == self.step.route.to) {
+            pods.withdraw(cx, plan);
+        }
         plan.restart(&cx.kubelet(name));
     }
 }
@@ -117,11 +122,10 @@ impl Work for Planning<'_> {
         if let Some(edit) = self.edits.get(&host.name) {
             plan.write_without_undo(edit.clone());
         }
-        if let Some(pods) = &self.pods {
-            if !pods.of(&[Program::Etcd]).is_empty() && cx.cluster.members().count() > 1 {
-                plan.add(MoveLeaderAway { host: host.name.clone() });
-            }
-            pods.avoid_pods(cx, &[Program::Apiserver, Program::Etcd], plan);
+        if self.pods.as_ref().is_some_and(|pods| !pods.of(&[Program::Etcd]).is_empty())
+            && cx.cluster.members().count() > 1
+        {
+            plan.add(MoveLeaderAway { host: host.name.clone() });
         }
         let back = |version| {
             let node = give_up.nodes.first().cloned().unwrap_or_default();

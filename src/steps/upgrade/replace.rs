@@ -98,8 +98,10 @@ impl Replace {
     async fn read_host(&self, cx: &Ctx, host: &Node, version: Version) -> Result<OfHost> {
         let mut own = OfHost::default();
         let Some(mut draft) = Draft::new(cx, host) else { return Ok(own) };
-        let (running, unconfirmed) =
-            tokio::try_join!(HostVersions::read(&cx.remote, &host.name), cx.on(&host.name).unconfirmed_files())?;
+        let (running, unconfirmed) = tokio::try_join!(
+            HostVersions::read(&cx.remote, &host.name, self.programs),
+            cx.on(&host.name).unconfirmed_files()
+        )?;
         for &program in self.programs {
             let Some(part) = self.route.versions.part(&host.name, program) else { continue };
             let component = manifests::component(cx, host, program)?;

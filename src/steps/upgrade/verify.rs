@@ -11,7 +11,7 @@ use crate::{
         installer::Installer,
         kubeadm::CONTROL_PLANE,
         side_by_side,
-        upgrade::{HostVersions, Versions},
+        upgrade::{HostVersions, UPGRADED, Versions},
     },
     remote::Program,
     steps::prelude::*,
@@ -69,7 +69,7 @@ impl StepOn<Cluster> for Verify {
         let route = &self.route;
         let read = |host: &HostName| {
             let host = host.clone();
-            async move { HostVersions::read(&cx.remote, &host).await.map(|own| (host.clone(), own)) }
+            async move { HostVersions::read(&cx.remote, &host, &UPGRADED).await.map(|own| (host.clone(), own)) }
         };
         let reads: Vec<_> = route.versions.hosts.keys().map(read).collect();
         let versions = Versions { hosts: side_by_side(reads).try_collect().await?, addons: Vec::new() };

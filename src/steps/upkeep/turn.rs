@@ -7,6 +7,7 @@ use futures::future::join_all;
 use super::Schedule;
 use crate::{
     actions::{
+        ShortCommand, Shown,
         conditions::ApiserverHealthy,
         kube::RunCanary,
         upkeep::{NodeIsBack, Release, Uncordon, Vacate},
@@ -77,8 +78,10 @@ pub async fn take_turns<W: Work>(
     plan: &mut Plan,
 ) -> Result<()> {
     let can_start_pods = cx.observed.findings.iter().all(|one| !canary::OBSTACLES.contains(&one.code));
+    let mut repeats = Repeats::default();
     for batch in batches {
         let Some(first) = batch.first() else { continue };
+        let earlier = plan.view.actions.len();
         let at = api_besides(cx, &first.host);
         let node_of = |turn: &Turn| schedule.node(&turn.host).map(|node| node.name.clone());
         let uncordon = |nodes, is_final| Uncordon { at: at.clone(), nodes, is_final };
@@ -122,6 +125,38 @@ pub async fn take_turns<W: Work>(
         if !nodes.is_empty() {
             plan.add(Release { at, nodes });
         }
+        repeats.fold(batch, &mut plan.view.actions[earlier..]);
+    }
+    if let Some(last) = plan.view.actions.last_mut() {
+        last.short.extend(repeats.comment());
     }
     Ok(())
+}
+
+/// The batches whose hosts run only commands that the short form already has. One comment stands for all of them.
+#[derive(Default)]
+struct Repeats {
+    shown: HashSet<String>,
+    batches: usize,
+    hosts: Vec<HostName>,
+}
+
+impl Repeats {
+    fn fold(&mut self, batch: &[Turn], actions: &mut [Shown]) {
+        let known = self.shown.len();
+        let on_hosts = actions.iter().flat_map(|action| &action.short).filter(|command| !command.hosts.is_empty());
+        self.shown.extend(on_hosts.map(|command| command.text.clone()));
+        if known > 0 && self.shown.len() == known && batch.iter().all(|turn| !turn.is_served) {
+            actions.iter_mut().for_each(|action| action.short.clear());
+            self.batches += 1;
+            self.hosts.extend(batch.iter().map(|turn| turn.host.name.clone()));
+        }
+    }
+
+    fn comment(&self) -> Option<ShortCommand> {
+        let hosts = some_of(&self.hosts);
+        let text =
+            tr!("the same in {n} more batch: {hosts}" | "the same in {n} more batches: {hosts}" % self.batches, hosts);
+        (self.batches > 0).then(|| ShortCommand::anywhere(format!("# {text}")))
+    }
 }

@@ -25,4 +25,7 @@ cmd_rpm() {
   for host in "${@:2}"; do
     on_host "$master" 'tar --create --directory /srv rpm' </dev/null | on_host "$host" 'tar --extract --directory /srv'
   done
+  for host in "$@"; do
+    [[ " $LAB_BARE " == *" $host "* ]] || on_host "$host" 'xargs rpm --install --justdb --nosignature </srv/rpm/installed' </dev/null
+  done
 }

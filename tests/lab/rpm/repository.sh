@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs on a master. Packs its binaries into the signed repository /srv/rpm, and registers them as installed.
+# Runs on a master. Packs its binaries into the signed repository /srv/rpm, and lists them in /srv/rpm/installed.
 mkdir -p /srv/rpm
 cd "$(mktemp -d)" || exit
 
@@ -34,7 +34,13 @@ if [[ -e /usr/bin/kubeadm ]]; then
   pack kubeadm "$(version_of kubeadm version -o short)" /usr/bin/kubeadm
   pack cri-tools 1.0.0 /usr/bin/crictl
 fi
-rpm --install --justdb /srv/rpm/*/*.rpm
+printf '%s\n' /srv/rpm/*/*.rpm >/srv/rpm/installed
+# The newest version that `lab release` has offered as Debian packages.
+for package in $(find /srv/kubernetes -name '*.deb' 2>/dev/null | sort -V | tail -n 3); do
+  IFS=_- read -r name version _ <<<"${package##*/}"
+  dpkg-deb -x "$package" offered
+  pack "$name" "$version" "$PWD/offered/usr/bin/$name" "$([[ $name != kubectl ]] || echo 'Epoch: 3')"
+done
 # An installation that does not pin the version gets this one.
 pack kubelet 9.0.0 "$PWD/kubelet"
 

@@ -60,6 +60,15 @@ pub fn all_reboot_without_a_failed_request(story: &Story) {
     client.assert_nothing_lost(story);
 }
 
+/// The repository has a kubelet 9.0.0.
+pub fn dnf_does_not_patch_kubelet(story: &Story) {
+    let version = || story.lab.on("node01", "rpm -q kubelet");
+    let before = version();
+    story.lab.on("node01", "sed -i /^exclude/d /etc/yum.repos.d/kubernetes.repo");
+    workload::survives(story, || drop(story.run_with(&REBOOT, &["node01", "--run", "dnf -y upgrade"]).with_code(0)));
+    assert_eq!(version(), before);
+}
+
 pub fn a_host_that_does_not_return_stops_the_run(story: &Story) {
     let before = boots(story);
     // Like a kernel that does not boot, this keeps sshd from starting.

@@ -21,7 +21,7 @@ fn a_minor_upgrade_of_the_production_cluster() {
         part("obstacles", upgrades::obstacles_are_named_before_any_change),
         part("minor", upgrades::a_minor_upgrade_crosses_etcd_3_6_despite_crashes).with_client(),
     ];
-    tell("--kubeadm --kubernetes 1.33 --production --bare 0 --workers 2", &all);
+    tell("--kubeadm --kubernetes 1.33 --production --addons --bare 0 --workers 2", &all);
 }
 
 #[test]
@@ -44,7 +44,8 @@ fn a_patch_release_and_reboots_of_the_production_cluster() {
 #[ignore = "release tier"]
 fn on_a_single_master() {
     let upgrade = part("upgrade", upgrades::files_of_the_operator_bring_kubeadms_etcd);
-    let all = [WORKLOAD, upgrade, REBOOT, part("back", upgrades::the_old_version_returns_with_the_backup)];
+    let broken = part("broken", upgrades::a_first_master_that_fails_is_rolled_back);
+    let all = [WORKLOAD, broken, upgrade, REBOOT, part("back", upgrades::the_old_version_returns_with_the_backup)];
     tell("--kubeadm --kubernetes 1.33 --masters 1 --bare 0 --workers 1", &all);
 }
 
@@ -53,6 +54,31 @@ fn on_a_single_master() {
 fn on_a_hand_built_cluster() {
     let upgrade = part("upgrade", upgrades::binaries_upgrade_a_hand_built_cluster);
     tell("--kube --bare 0 --workers 2", &[WORKLOAD, upgrade, part("reboot", reboots::all_reboot_despite_a_crash)]);
+}
+
+#[test]
+#[ignore = "on request"]
+fn with_dnf_and_external_etcd() {
+    let upgrade = part("upgrade", upgrades::dnf_and_external_etcd);
+    let all = [WORKLOAD, upgrade, part("patches", reboots::dnf_does_not_patch_kubelet), REBOOT];
+    tell("--kubeadm --kubernetes 1.33 --external-etcd --masters 1 --bare 0 --workers 1", &all);
+}
+
+fn of_installer(layout: &str) {
+    let all = [part("upgrade", upgrades::the_installer_keeps_the_upgrade), WORKLOAD, REBOOT];
+    tell(&format!("{layout} --masters 1 --bare 0 --workers 1"), &all);
+}
+
+#[test]
+#[ignore = "on request"]
+fn on_kubespray() {
+    of_installer("--kubespray");
+}
+
+#[test]
+#[ignore = "on request"]
+fn on_kubeasz() {
+    of_installer("--kubeasz");
 }
 
 #[test]

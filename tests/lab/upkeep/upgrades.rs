@@ -27,7 +27,8 @@ fn assert_runs(story: &Story, version: &str) {
 }
 
 fn assert_etcd_runs(story: &Story, version: &str) {
-    for said in story.on_masters("/proc/$(pgrep -x etcd)/exe --version") {
+    for host in story.lab.with_etcd() {
+        let said = story.lab.on(&host.name, "/proc/$(pgrep -x etcd)/exe --version");
         assert!(said.contains(&format!("etcd Version: {version}\n")), "{said}");
     }
 }
@@ -64,7 +65,30 @@ pub fn obstacles_are_named_before_any_change(story: &Story) {
     workload::set_budget(story, 3);
     story.operator.desk.run(&UPGRADE, &story.file()).with_code(4).saying("default/front").saying("1.34.3");
     workload::set_budget(story, 2);
+    story.lab.on("node02", "echo KUBELET_EXTRA_ARGS=--register-schedulable=true >>/etc/default/kubelet");
+    story.lab.on("node02", "systemctl restart kubelet");
+    story.run_with(&UPGRADE, &["1.34.3"]).with_code(4).saying("register-schedulable");
+    story.lab.on("node02", "sed -i /register-schedulable/d /etc/default/kubelet; systemctl restart kubelet");
     assert_eq!(processes(), before);
+}
+
+/// The image has the right name, but no apiserver, so only its start reveals the fault.
+pub fn a_first_master_that_fails_is_rolled_back(story: &Story) {
+    let from = story.lab.lab(["release", "1.34", "--files-only"]);
+    let (ctr, image) = ("ctr -n k8s.io images", "registry.k8s.io/kube-apiserver:v1.34.3");
+    story.lab.on("master01", &format!("{ctr} tag $({ctr} ls -q | grep -m1 /kube-scheduler:) {image}"));
+    story.run_with(&UPGRADE, &["1.34.3", "--from", from.trim()]).with_code(1).saying("rolled back");
+    story.lab.on("master01", &format!("{ctr} rm {image}"));
+    assert_runs(story, "1.33.4");
+}
+
+/// Gives CoreDNS an image with an older version than the one in kubeadm's settings.
+fn outdate_coredns(story: &Story) {
+    for host in story.lab.nodes() {
+        story.lab.on(&host.name, "ctr -n k8s.io images tag --force docker.io/lab/coredns:v1.{12.2,11.0}");
+    }
+    story.kubectl("k -n kube-system set image deployment/coredns coredns=lab/coredns:v1.11.0");
+    story.kubectl("k -n kube-system rollout status --timeout 8s deployment/coredns");
 }
 
 /// Kills an upgrade after this number of lines about actions. Right after a kill, a component can still be restarting.
@@ -85,6 +109,7 @@ fn when_possible(story: &Story, arguments: &[&str], mut lines: i32) -> Ran {
 /// banister is killed ten times, each time after a seeded number of actions.
 pub fn a_minor_upgrade_crosses_etcd_3_6_despite_crashes(story: &Story) {
     story.lab.lab(["release", "1.34", "--etcd", "3.5.32"]);
+    outdate_coredns(story);
     let arguments = ["1.34.3", "--etcd", "3.6.15"];
     reaches(story, "1.34.3", || {
         for seed in 1..=10 {
@@ -96,6 +121,29 @@ pub fn a_minor_upgrade_crosses_etcd_3_6_despite_crashes(story: &Story) {
     });
     assert_etcd_runs(story, "3.6.15");
     assert_packages(story, "1.34.3");
+    let images = story.kubectl("k -n kube-system get deployment/coredns daemonset/kube-proxy -o wide");
+    assert!(images.contains("/coredns:v1.12.2") && images.contains("/kube-proxy:v1.34.3"), "{images}");
+}
+
+pub fn dnf_and_external_etcd(story: &Story) {
+    story.lab.lab(["release", "1.34", "--etcd", "3.5.32"]);
+    story.lab.lab(["rpm", "master01", "node01"]);
+    reaches(story, "1.34.3", || drop(story.run_with(&UPGRADE, &["1.34", "--etcd", "3.6.15"]).with_code(0)));
+    assert_etcd_runs(story, "3.6.15");
+    for host in story.lab.nodes() {
+        let said =
+            story.lab.on(&host.name, "rpm --verify kubelet kubeadm && rpm -q --qf '%{VERSION} ' kube{adm,ctl,let}");
+        assert_eq!(said, "1.34.3 ".repeat(3), "{}", host.name);
+    }
+}
+
+pub fn the_installer_keeps_the_upgrade(story: &Story) {
+    let processes = || story.on_masters("pgrep -x 'kube-apiserver|etcd|kubelet'");
+    let before = processes();
+    story.run_with(&UPGRADE, &["1.37.3"]).saying("owns the versions of this cluster");
+    assert_eq!(banister::backups::list(&story.path("first/data/banister/lab")).len(), 1);
+    story.run_with(&UPGRADE, &["1.36.3"]).with_code(0).saying("each apiserver reads a Secret");
+    assert_eq!(processes(), before);
 }
 
 pub fn a_patch_release_fails_no_request(story: &Story) {
@@ -115,7 +163,9 @@ pub fn a_patch_release_fails_no_request(story: &Story) {
 pub fn files_of_the_operator_bring_kubeadms_etcd(story: &Story) {
     story.kubectl("k -n kube-system get configmap kubeadm-config -o yaml | sed '/imageTag: 3/d' | k replace -f -");
     let from = story.lab.lab(["release", "1.34", "--files-only", "--etcd", "3.5.32", "--etcd", "3.6.5"]);
+    story.lab.on("node01", "mkdir -p /var/lib/banister/upgrade/v1.9.0/bin");
     reaches(story, "1.34.3", || drop(story.run_with(&UPGRADE, &["1.34.3", "--from", from.trim()]).with_code(0)));
+    assert_eq!(story.lab.on("node01", "ls /var/lib/banister/upgrade"), "v1.33.4\nv1.34.3\n");
     assert_etcd_runs(story, "3.6.5");
     assert_packages(story, "1.34.3");
 }

@@ -84,3 +84,15 @@ async fn a_graceful_shutdown_is_watched_on_one_master() {
         assert_eq!(serving(&outage, "kube-apiserver", "shutdown-delay-duration", Some("15s")), 3);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_apiserver_leaves_the_balancers_and_uses_its_delay_before_its_manifest_changes() {
+    let mut outage = cluster("production");
+    outage.finish(preset(Preset::GracefulShutdown, "")).await;
+    let told = outage.finish(super::set("apiserver.max-requests-inflight=900")).await;
+    let titles: Vec<_> = told.plans["config.apply"].actions.iter().map(|action| action.title.as_str()).collect();
+    let before_writes = titles.windows(3).filter(|three| three[2].starts_with("write the files"));
+    let expected = ["route new requests to the other apiservers", "shut down kube-apiserver with its delay of 15 s"];
+    assert_eq!(before_writes.map(|three| &three[..2]).collect::<Vec<_>>(), [expected; 3]);
+    assert_eq!(serving(&outage, "kube-apiserver", "max-requests-inflight", Some("900")), 3);
+}

@@ -24,8 +24,11 @@ use crate::{
     ui::plain::{self, json::Record},
 };
 
-/// Number of hosts between two progress lines of a check.
+/// The fewest hosts between two progress lines of a check.
 const PROGRESS_HOSTS: usize = 20;
+
+/// The most progress lines of a check.
+const PROGRESS_LINES: usize = 10;
 
 /// Judges the preflight check for a task, and prints the result.
 pub async fn start_from(session: &Session, task: &Task, checked: Checked, console: &Console) -> Start {
@@ -47,7 +50,7 @@ pub async fn check(hosts: &Hosts, console: &Console) -> (Session, Checked) {
     let progress = |_: &HostName| {
         let read = read.fetch_add(1, Ordering::Relaxed) + 1;
         // A small cluster takes no time.
-        if read.is_multiple_of(PROGRESS_HOSTS) {
+        if read.is_multiple_of(PROGRESS_HOSTS.max(all.div_ceil(PROGRESS_LINES))) {
             console.mention(tr!("[check] {read} of {all} hosts read", read, all));
         }
     };
