@@ -8,7 +8,7 @@ use super::{Home, debug::Logged, paths};
 use crate::{
     change::repair::{Agenda, Tried},
     cluster::{Cluster, Evictions, HostName, MaxUnavailable, Node, SshSettings},
-    inspect::{Checked, Code, Finding, backup::Limits, check_with, configuration::Report},
+    inspect::{Checked, Code, Finding, backup::Limits, check_with, configuration::Report, upgrade::Versions},
     practice::Practice,
     procedures::Upgrade,
     procedures::{
@@ -205,10 +205,18 @@ impl Session {
     }
 
     /// The route of an upgrade, and the preflight check with its obstacles. It changes and records nothing.
-    pub async fn survey(&self, upgrade: &Upgrade) -> (Checked, Option<Route>) {
+    /// Without a route, it returns the versions that it can read.
+    pub async fn survey(&self, upgrade: &Upgrade) -> (Checked, Result<Route, Versions>) {
         let mut checked = Box::pin(self.look()).await;
         checked.dismiss_suspects();
-        let route = Box::pin(upgrade.route(&mut checked, &self.workplace(&Task::whole(upgrade.clone())))).await;
+        let workplace = self.workplace(&Task::whole(upgrade.clone()));
+        let route = match Box::pin(upgrade.route(&mut checked, &workplace)).await {
+            Some(route) => Ok(route),
+            None => {
+                let remote = Reader::new(workplace.remote);
+                Err(Versions::read(&checked.cluster, &checked.observed, &remote, Vec::new()).await.unwrap_or_default())
+            }
+        };
         (Goal::from(upgrade.clone()).judge(checked), route)
     }
 

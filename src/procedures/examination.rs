@@ -15,6 +15,8 @@ use crate::{
 /// preflight check.
 #[derive(Clone, Default)]
 pub struct Examination {
+    /// See [`Prepared::title`](super::Prepared::title).
+    pub(super) title: Option<String>,
     pub(super) mandate: Mandate,
     pub(super) decision: Option<Arc<dyn Decision>>,
     /// The name of the backup directory, if the hosts determine it.

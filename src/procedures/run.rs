@@ -74,6 +74,8 @@ pub struct Prepared {
     pub forecast: Forecast,
     /// See [`Engine::conclusion`].
     pub conclusion: Option<String>,
+    /// What the run does, if that is more exact than the procedure's headline.
+    pub title: Option<String>,
     goal: Goal,
     lock_hosts: Vec<HostName>,
     workplace: Workplace,
@@ -155,6 +157,7 @@ pub async fn prepare(
         then,
         forecast,
         conclusion: examination.conclusion.clone(),
+        title: examination.title.clone(),
         goal: procedure.clone(),
         lock_hosts,
         workplace,

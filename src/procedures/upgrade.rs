@@ -15,8 +15,8 @@ use super::{
 use crate::{
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{About, Phase},
-    inspect::{Checked, Code, restore},
-    remote::{Program, etcd::Version, op::sha256_hex},
+    inspect::{Checked, Code, Runs, Severity, restore},
+    remote::{Program, Reader, etcd::Version, op::sha256_hex},
     steps::{
         Ctx,
         upgrade::{
@@ -176,17 +176,42 @@ impl Decision for Route {
     }
 }
 
+/// Tells the operator to wait if a failing host has a manifest from the last three minutes. The last member of etcd has no
+/// rollback timer that would reveal an interrupted run.
+async fn advise_patience(checked: &mut Checked, remote: &Reader) {
+    let mut hosts = Vec::new();
+    for host in checked.cluster.hosts().filter(|host| !checked.observed.parity.unconfirmed.contains(&host.name)) {
+        let Some(seen) = checked.observed.host(&host.name).filter(|seen| !seen.outages.is_empty()) else { continue };
+        for component in seen.components.iter() {
+            if let Runs::StaticPod(manifest) = &component.runs
+                && remote.on(&host.name).stat(manifest).await.is_ok_and(|file| seen.now() - file.changed < 180)
+            {
+                hosts.push(Some(host.name.clone()));
+            }
+        }
+    }
+    let findings = Arc::make_mut(&mut checked.observed).findings.iter_mut();
+    for blocker in findings.filter(|one| one.severity == Severity::Block && hosts.contains(&one.host)) {
+        blocker.fix = tr!(
+            "A manifest on this host has just changed, and kubelet can still be replacing its pod. Repeat the command in a minute. If the problem remains: {fix}",
+            fix = blocker.fix
+        );
+    }
+}
+
 impl Upgrade {
     /// The values of `--stop-after`.
     pub const PHASES: [Phase; 5] = [DOWNLOAD, ETCD, FIRST_MASTER, CONTROL_PLANE, FIRST_WORKER];
 
-    /// Reads a version, and the directory with its files.
+    /// Reads a version, and the directory with its files or the backup for a return.
     pub(super) fn typed(text: &str) -> Result<Self, String> {
-        let (version, from) = text
-            .trim()
-            .split_once(' ')
-            .map_or((text.trim(), None), |(version, dir)| (version, Some(dir.trim().into())));
-        Ok(Self(Request { version: Some(version.parse()?), from, ..Request::default() }))
+        let (version, rest) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
+        let path = |text: &str| Some(PathBuf::from(text.trim())).filter(|_| !text.is_empty());
+        let (from, snapshot) = match rest.trim().strip_prefix("--snapshot ") {
+            Some(file) => (None, path(file)),
+            None => (path(rest.trim().trim_start_matches("--from ")), None),
+        };
+        Ok(Self(Request { version: Some(version.parse()?), from, snapshot, ..Request::default() }))
     }
 
     /// Its line below the menu entry that it shares with reboots.
@@ -201,7 +226,10 @@ impl Upgrade {
 
     /// Decides the route, and adds its findings to those of the preflight check. Changes nothing.
     pub async fn route(&self, checked: &mut Checked, workplace: &Workplace) -> Option<Route> {
-        let cx = context(checked, workplace, |finding| blocks(finding) && finding.code != Code::EtcdVersionsDiffer)?;
+        let Some(cx) = context(checked, workplace, |one| blocks(one) && one.code != Code::EtcdVersionsDiffer) else {
+            advise_patience(checked, &Reader::new(workplace.remote.clone())).await;
+            return None;
+        };
         // They are about `kubeadm upgrade`, or recommend the command that is running.
         let findings = &mut Arc::make_mut(&mut checked.observed).findings;
         findings.retain(|one| {
@@ -242,7 +270,8 @@ impl Procedure for Upgrade {
                 ..restore::Request::default()
             };
             let then = self.0.snapshot.clone().map(|snapshot| Restore(restore(snapshot)).into());
-            Examination { then, mandate: route.schedule.mandate(), ..decided(checked, Ok(route)) }
+            let title = Some(tr!("Upgrade Kubernetes to {version}", version = route.to));
+            Examination { title, then, mandate: route.schedule.mandate(), ..decided(checked, Ok(route)) }
         })
     }
 

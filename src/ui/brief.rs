@@ -170,7 +170,11 @@ pub fn warnings(steps: &[&StepRow]) -> Vec<String> {
 
 fn undo(steps: &[&StepRow], lasting: &[&StepRow]) -> String {
     let only_backups = steps.iter().all(|step| step.is_backup());
-    let changing: Vec<_> = steps.iter().filter(|step| only_backups || !step.is_backup()).collect();
+    let mut changing: Vec<_> = steps.iter().filter(|step| only_backups || !step.is_backup()).collect();
+    // That the test pod can be deleted must not suggest that these changes have a rollback.
+    if !lasting.is_empty() {
+        changing.retain(|step| step.is_lasting() || step.info.id.kind != crate::steps::canary::ABOUT.kind);
+    }
     let texts = distinct(changing.iter().filter_map(|step| Some(step.view()?.undo.short.as_str())));
     let is_permanent = steps.iter().any(|step| step.is_permanent());
     if texts.len() == 1 || only_backups || is_permanent || lasting.len() == changing.len() {

@@ -101,6 +101,8 @@ pub enum Place {
 /// Content of the plan page.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Outline {
+    /// It replaces the procedure's headline.
+    pub title: Option<String>,
     pub cluster: Arc<Cluster>,
     /// With the severity that they have for this action.
     pub findings: Vec<Finding>,

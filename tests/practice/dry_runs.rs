@@ -279,8 +279,10 @@ fn the_plan_of_a_replacement_counts_the_master_that_joins_first() {
 #[test]
 #[ignore = "gate"]
 fn the_text_of_a_plan_does_not_grow_with_the_workers() {
-    let [few, many] = [4, 40].map(|workers| planned("leaked-key", "ca rotate", Some(workers)).0);
-    assert!(many.len() < 300 && many.len() <= few.len() + 10, "{} lines, then {many:#?}", few.len());
+    for (name, command) in [("leaked-key", "ca rotate"), ("reboot", "reboot"), ("upgrade", "upgrade")] {
+        let [few, many] = [4, 40].map(|workers| planned(name, command, Some(workers)).0);
+        assert!(many.len() < 300 && many.len() <= few.len() + 10, "{} lines, then {many:#?}", few.len());
+    }
 }
 
 #[test]

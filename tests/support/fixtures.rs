@@ -444,6 +444,7 @@ pub fn outline(blocked: bool) -> Outline {
     let steps =
         steps().into_iter().zip([1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 0]).filter(|_| !blocked).enumerate().map(step).collect();
     Outline {
+        title: None,
         cluster: Arc::new(cluster()),
         findings: observed(blocked).findings,
         steps,

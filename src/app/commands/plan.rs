@@ -126,7 +126,8 @@ fn is_markdown(console: &Console) -> bool {
 async fn print_runbook(task: &Task, checked: &Checked, prepared: Option<&Prepared>, console: &Console) {
     if is_markdown(console) {
         let Checked { cluster, observed, .. } = checked;
-        let title = task.goal.headline(cluster, &|node| observed.is_part(cluster, node));
+        let headline = || task.goal.headline(cluster, &|node| observed.is_part(cluster, node));
+        let title = prepared.and_then(|prepared| prepared.title.clone()).unwrap_or_else(headline);
         let later = prepared.map(|prepared| prepared.forecast.clone()).unwrap_or_default();
         let steps = foresee(prepared.map_or(&[][..], |prepared| &prepared.steps), &|_| ()).await;
         print_lines(runbook::markdown(&title, cluster, &observed.findings, &steps, &later).lines());

@@ -11,7 +11,7 @@ use crate::{
     },
     cluster::HostName,
     engine::Outcome,
-    inspect::{Code, Finding, Severity},
+    inspect::{Code, Finding, Severity, upgrade::Versions},
     lang::{listed, some_of},
     remote::etcd::Version,
     steps::upgrade::Route,
@@ -23,14 +23,19 @@ fn next_versions(route: &Route) -> Vec<Version> {
     [route.from.1, route.from.1 + 1].into_iter().filter_map(newest).collect()
 }
 
-fn route_lines(route: &Route) -> Vec<String> {
-    let parts = route.versions.groups().into_iter();
+fn version_lines(versions: &Versions) -> Vec<String> {
+    let parts = versions.groups().into_iter();
     let mut lines: Vec<_> = parts
         .map(|((program, version), hosts)| {
             format!("{:<25}{:<10}{}", program.name(), version.to_string(), some_of(&hosts))
         })
         .collect();
-    lines.extend(route.versions.addons.iter().map(|addon| format!("{:<25}{}", addon.object.name, addon.image)));
+    lines.extend(versions.addons.iter().map(|addon| format!("{:<25}{}", addon.object.name, addon.image)));
+    lines
+}
+
+fn route_lines(route: &Route) -> Vec<String> {
+    let mut lines = version_lines(&route.versions);
     let next = next_versions(route);
     lines.push(String::new());
     lines.push(if next.is_empty() {
@@ -56,10 +61,10 @@ fn route_json(route: &Route) -> Value {
 
 /// Exits with code 4 if anything blocks the upgrade.
 pub async fn report(hosts: &Hosts, args: &UpgradeArgs) -> u8 {
-    let (checked, route) = Box::pin(Session::new(hosts, asker(), None).survey(&args.procedure())).await;
+    let (checked, surveyed) = Box::pin(Session::new(hosts, asker(), None).survey(&args.procedure())).await;
+    let route = surveyed.as_ref().ok();
     // The list of the next versions already says that the repository has none.
-    let is_told =
-        |one: &Finding| one.code == Code::UpgradeMissing && route.as_ref().is_some_and(|route| !route.has_patch);
+    let is_told = |one: &Finding| one.code == Code::UpgradeMissing && route.is_some_and(|route| !route.has_patch);
     let findings = checked.observed.findings.iter();
     let findings: Vec<_> = findings.filter(|one| one.severity > Severity::Info && !is_told(one)).collect();
     let is_blocked = findings.iter().any(|one| one.severity == Severity::Block);
@@ -67,10 +72,10 @@ pub async fn report(hosts: &Hosts, args: &UpgradeArgs) -> u8 {
     if args.reports_json() {
         let finding = |one: &&Finding| json!({ "code": one.code.word(), "severity": word(one), "host": one.host.as_ref().map(HostName::as_str), "what": one.what, "why": one.why, "fix": one.fix });
         let mut all = json!({ "version": 1, "cluster": hosts.cluster().name, "findings": findings.iter().map(finding).collect::<Value>() });
-        all["upgrade"] = route.as_ref().map(route_json).into();
+        all["upgrade"] = route.map(route_json).into();
         print_lines([all.to_string()]);
     } else {
-        let mut lines = route.as_ref().map(route_lines).unwrap_or_default();
+        let mut lines = surveyed.as_ref().map_or_else(version_lines, route_lines);
         for one in &findings {
             let label = if one.severity == Severity::Block { trs!("BLOCK") } else { trs!("WARN") };
             lines.extend([
@@ -81,7 +86,7 @@ pub async fn report(hosts: &Hosts, args: &UpgradeArgs) -> u8 {
             ]);
         }
         lines.push(String::new());
-        lines.push(match route.as_ref().filter(|_| !is_blocked) {
+        lines.push(match route.filter(|_| !is_blocked) {
             Some(route) if !route.has_patch => {
                 tr!(
                     "An upgrade to 1.{minor} needs its packages or binaries. Nothing else blocks it.",

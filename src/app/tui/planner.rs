@@ -79,7 +79,8 @@ impl Planner {
         }
         let unsolved = if let Prospect::Incomplete(findings) = prospect { findings } else { Vec::new() };
         let later = prepared.as_ref().map(|prepared| prepared.forecast.clone()).unwrap_or_default();
-        let outline = Outline { unsolved, ..self.outline(&judged, steps, later) };
+        let title = prepared.as_ref().and_then(|prepared| prepared.title.clone());
+        let outline = Outline { title, unsolved, ..self.outline(&judged, steps, later) };
         Ok(Ready { hosts: self.hosts, session: self.session, checked, prepared, outline })
     }
 
@@ -96,6 +97,7 @@ impl Planner {
 
     fn outline(&self, judged: &Checked, steps: Vec<Foreseen>, later: Forecast) -> Outline {
         Outline {
+            title: None,
             cluster: judged.cluster.clone(),
             findings: judged.observed.findings.clone(),
             steps,

@@ -93,7 +93,11 @@ impl LocalFiles {
             } else if about.is_file() {
                 let file = LocalFile { path: path.clone(), size: about.len(), sha256: Arc::default() };
                 if path.extension().is_some_and(|extension| extension == "tar") {
-                    all.images.extend(file.images().map_err(failed)?.into_iter().map(|image| (image, file.clone())));
+                    let no_archive = |error: io::Error| {
+                        tr!("{path} is not an uncompressed tar archive: {error}", path = path.display(), error)
+                    };
+                    all.images
+                        .extend(file.images().map_err(no_archive)?.into_iter().map(|image| (image, file.clone())));
                 }
                 all.files.push(file);
             }

@@ -100,7 +100,11 @@ pub fn started(world: &mut World, name: &HostName, unit: &str, text: &str, progr
     let header = klog(host, 'F', "server.go:269]");
     let fatal = |why: String| Exit::new(255, vec![format!("{header} {why}")]);
     let config = flag(&args, "config").and_then(|path| host.files.text(path));
-    let settings: Value = config.as_deref().and_then(|text| serde_yaml::from_str(text).ok()).unwrap_or_default();
+    let settings = config.as_deref().map(serde_yaml::from_str::<Value>).transpose();
+    let path = flag(&args, "config").unwrap_or_default();
+    let undecoded =
+        |why| fatal(format!("failed to load Kubelet config file {path}, error failed to decode: yaml: {why}"));
+    let settings = settings.map_err(undecoded)?.unwrap_or_default();
     let kubeconfig = flag(&args, "kubeconfig").map(PathBuf::from);
     if kubeconfig.is_none() && settings["authentication"]["webhook"]["enabled"] != false {
         return Err(fatal("failed to run Kubelet: no client provided, cannot use webhook authentication".into()));

@@ -223,8 +223,10 @@ impl HostRestarts {
     pub(in crate::steps) fn announce(cx: &Ctx, hosts: &[Self], plan: &mut Plan) {
         let any = |has: &dyn Fn(&Self) -> bool| hosts.iter().any(has);
         let restarts = |programs: &[Program]| any(&|host| !host.of(programs).is_empty());
-        let is_alone = cx.answering().count() == 1;
+        let restarts_master = any(&|host| host.node.role != Role::Etcd && !host.of(&SERVERS).is_empty());
+        let is_alone = cx.answering().count() == 1 && (restarts_master || cx.cluster.members().count() <= 2);
         let servers = match (is_alone, restarts(&[Program::Etcd])) {
+            (false, true) if !restarts_master => trs!("one etcd member at a time, for about 30 s"),
             (true, _) => trs!("the whole API, for about 30 s"),
             (false, true) => trs!("one master at a time, for about 30 s"),
             (false, false) => trs!("one apiserver at a time, for about 30 s"),

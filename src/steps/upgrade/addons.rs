@@ -92,6 +92,7 @@ impl StepOn<Cluster> for Addons {
                 },
             );
         }
+        self.0.show_price_of_return(plan);
         plan.view.unavailable = Some(trs!("Service changes reach each node a few seconds late").into());
         Ok(())
     }

@@ -82,7 +82,13 @@ pub(super) fn choose(route: &mut Route) {
     let named = route.request.etcd.first().copied().filter(|_| route.request.etcd.len() > 1);
     // If all members have it, the last one can still be waiting for its confirmation.
     let patch = named.or(needed).filter(|patch| oldest <= *patch);
-    let (what, fix) = if last.0 != oldest.0 || last.1 > oldest.1 + 1 {
+    let (what, fix) = if let Some(first) = named.filter(|first| *first > last) {
+        let (needed, newest) = (last, first);
+        (
+            tr!("etcd {oldest} cannot go back to {last}", oldest = newest, last),
+            tr!("Use --etcd {needed},{last}.", needed, last = newest),
+        )
+    } else if last.0 != oldest.0 || last.1 > oldest.1 + 1 {
         let what = tr!(
             "etcd {oldest} cannot be upgraded to {major}.{minor} in one run",
             oldest,

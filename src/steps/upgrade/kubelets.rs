@@ -246,6 +246,7 @@ impl<T: Target> StepOn<T> for Kubelets {
             "a kubelet whose Node does not become Ready is rolled back. Later, {way}",
             way = self.route.way_back(cx, &self.backup)
         ));
+        self.route.show_price_of_return(plan);
         take_turns(cx, &self.route.schedule, &turns, &work, plan).await
     }
 }

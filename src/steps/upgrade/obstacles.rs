@@ -145,7 +145,7 @@ fn of_settings(cx: &Ctx, route: &Route) -> Vec<Finding> {
     for (program, aim) in route.aims().into_iter().chain([(Program::Kubelet, Aim::Exactly(route.to))]) {
         let version = etcd::expected(route, aim);
         let dropped = if route.kubeadm.is_some() { dropped_flags(program, version) } else { Vec::new() };
-        for host in cx.cluster.hosts() {
+        for host in cx.cluster.hosts().filter(|host| route.versions.part(&host.name, program).is_some()) {
             let component = cx
                 .observed
                 .host(&host.name)

@@ -247,6 +247,9 @@ impl<T: Target> StepOn<T> for Replace {
 
     async fn preview(&self, cx: &Ctx, _: &T, state: State, plan: &mut Plan) -> Result<()> {
         plan.view.undo = Plan::of(self.about).view.undo;
+        if !self.is_etcd() {
+            self.route.show_price_of_return(plan);
+        }
         let due = match state {
             State::Known(due) if plan.is_forecast || !due.is_provisional => due,
             _ if plan.is_forecast => {

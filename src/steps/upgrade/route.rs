@@ -6,6 +6,7 @@ use tokio::sync::OnceCell;
 
 use super::{Request, Wanted, etcd, obstacles};
 use crate::{
+    cluster::Role,
     inspect::{
         Code, NodeSeen, Ready, Severity,
         drain::Job,
@@ -85,7 +86,8 @@ impl Route {
             Versions::read(&cx.cluster, &cx.observed, &cx.remote, addons),
             Installer::recognize(&cx.remote, &masters)
         );
-        let versions = versions?;
+        let mut versions = versions?;
+        let standalone = leave_out_standalone_kubelets(cx, &mut versions);
         let running = versions.of(&CONTROL_PLANE);
         let Some((&oldest, &newest)) = running.first().zip(running.last()) else {
             return fail(tr!("no master runs a control plane whose version can be read"));
@@ -98,7 +100,8 @@ impl Route {
         let wanted = request.version.unwrap_or(next);
         let (minor, to) = next_hop(wanted, [oldest, newest], &offered);
         let has_patch = to.is_some();
-        let mut findings = Vec::from_iter((!has_patch).then(|| unknown_patch(cx, minor)));
+        let mut findings = Vec::from_iter((!has_patch).then(|| unknown_patch(cx, minor, kubeadm.is_some(), installer)));
+        findings.extend(standalone);
         let to = to.unwrap_or(Version(1, minor, 0));
         findings.extend((minor < wanted.minor).then(|| {
             let path: Vec<_> = (oldest.1..=wanted.minor.min(oldest.1 + 30)).map(|minor| format!("1.{minor}")).collect();
@@ -190,6 +193,13 @@ impl Route {
         }
     }
 
+    /// Puts the price of a return from a new minor version into the short text about the rollback.
+    pub(super) fn show_price_of_return(&self, plan: &mut Plan) {
+        if self.changes_minor() && !self.leads_back() {
+            plan.view.undo.short = trs!("only with the backup, which loses all later writes").into();
+        }
+    }
+
     pub fn stage(&self) -> Stage {
         Stage { is_etcd: false, version: self.to }
     }
@@ -276,16 +286,34 @@ impl Route {
     }
 }
 
-fn unknown_patch(cx: &Ctx, minor: u16) -> Finding {
+/// The kubelets of etcd hosts without a Node never talk to an apiserver, so their version does not matter to the upgrade.
+fn leave_out_standalone_kubelets(cx: &Ctx, versions: &mut Versions) -> Option<Finding> {
+    let hosts = cx.cluster.hosts().filter(|host| host.role == Role::Etcd && cx.node_of(host).is_none());
+    let remove = |host: &Node| {
+        let part = versions.hosts.get_mut(&host.name)?.parts.remove(&Program::Kubelet)?;
+        Some(format!("{} ({})", host.name, part.version))
+    };
+    let kept: Vec<_> = hosts.filter_map(remove).collect();
+    let what = tr!("the kubelets of these etcd hosts keep their version: {hosts}", hosts = some_of(&kept));
+    let why = trs!("They only run etcd, and are not part of the cluster.");
+    (!kept.is_empty()).then(|| finding(Code::NodeLeftOut, Severity::Warn, what, why, trs!("No action needed.")))
+}
+
+fn unknown_patch(cx: &Ctx, minor: u16, has_packages: bool, installer: Option<Installer>) -> Finding {
+    let fix = match installer {
+        Some(_) => tr!("Name the full version, as in `1.{minor}.3`.", minor),
+        None if has_packages => tr!(
+            "Make the repository reachable, or name the full version with its files, as in `1.{minor}.3 --from DIR`.",
+            minor
+        ),
+        None => tr!("Name the full version with its files, as in `1.{minor}.3 --from DIR`.", minor),
+    };
     finding(
         Code::UpgradeMissing,
         Severity::Block,
         tr!("no package repository of {host} offers Kubernetes 1.{minor}", host = cx.source().name, minor),
         trs!("banister does not know which patch release to install."),
-        tr!(
-            "Make the repository reachable, or name the full version with its files, as in `1.{minor}.3 --from DIR`.",
-            minor
-        ),
+        fix,
     )
 }
 

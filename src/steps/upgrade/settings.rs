@@ -82,6 +82,7 @@ impl StepOn<Cluster> for StoreVersion {
     async fn preview(&self, cx: &Ctx, _: &Cluster, state: State, plan: &mut Plan) -> Result<()> {
         let Some((settings, tag)) = state.outdated else { return Ok(()) };
         let (route, master, (at, api)) = (&self.0, cx.source(), cx.kube().await?);
+        route.show_price_of_return(plan);
         for wanted in state.bindings {
             plan.add(DefineObject { at: at.clone(), wanted, live: None });
         }

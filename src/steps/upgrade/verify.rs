@@ -141,6 +141,14 @@ impl StepOn<Cluster> for Verify {
         });
         let mut all: Vec<_> = running.collect();
         let route = &self.route;
+        all.extend(route.request.version.filter(|wanted| wanted.minor > route.to.1).map(|wanted| {
+            Remark::Task(tr!(
+                "The cluster runs {to}, and not yet {wanted}. To take the next step, run `banister upgrade {target} {wanted}` again.",
+                to = route.to,
+                wanted,
+                target = cx.cluster.argument()
+            ))
+        }));
         if self.follows && route.from < route.to {
             all.push(Remark::Task(tr!(
                 "If the new version causes trouble, {way}.",

@@ -2,7 +2,7 @@
 
 use super::{Route, route::finding};
 use crate::{
-    backups::{Backup, is_backup, open_snapshot},
+    backups::{Backup, is_backup},
     inspect::{Code, Severity},
     steps::prelude::*,
 };
@@ -10,8 +10,9 @@ use crate::{
 /// Why the file of `--snapshot` cannot be restored, if it cannot.
 fn flaw(cx: &Ctx, route: &Route, path: &Path) -> Option<String> {
     let identity = route.request.identity.as_deref();
-    if !is_backup(path) {
-        return open_snapshot(path, identity).err().map(|error| error.to_string());
+    // A plain snapshot does not tell which version has written it.
+    if path.is_file() && !is_backup(path) {
+        return Some(tr!("{path} is not a backup that banister has taken", path = path.display()));
     }
     let backup = match Backup::open(path, identity).and_then(|backup| backup.verify(drop).map(|()| backup)) {
         Ok(backup) => backup,
@@ -32,7 +33,7 @@ fn flaw(cx: &Ctx, route: &Route, path: &Path) -> Option<String> {
 }
 
 pub(super) fn obstacle(cx: &Ctx, route: &Route) -> Option<Finding> {
-    let what = flaw(cx, route, route.request.snapshot.as_ref()?)?;
+    let what = flaw(cx, route, route.request.snapshot.as_ref().filter(|_| route.leads_back())?)?;
     let why = trs!("The old version needs the data from before the upgrade.");
     Some(finding(Code::UpgradeVersion, Severity::Block, what, why, advice(cx, route)))
 }
@@ -46,5 +47,8 @@ pub(super) fn advice(cx: &Ctx, route: &Route) -> String {
             version = format!("1.{previous}")
         );
     }
-    tr!("Name that backup with --snapshot FILE. This machine keeps its backups in {dir}.", dir = cx.local_dir.display())
+    tr!(
+        "Add --snapshot FILE with that backup after the version. This machine keeps its backups in {dir}.",
+        dir = cx.local_dir.display()
+    )
 }

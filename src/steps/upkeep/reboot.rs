@@ -94,9 +94,18 @@ impl Work for Planning<'_> {
 
     fn serve(&self, cx: &Ctx, host: &Node, give_up: &Uncordon, plan: &mut Plan) {
         let name = &host.name;
-        let result = tr!("{host} has not rebooted, and its cordon is as it was before", host = name);
+        let has_node = !give_up.nodes.is_empty();
+        let result = if has_node {
+            tr!("{host} has not rebooted, and its cordon is as it was before", host = name)
+        } else {
+            tr!("{host} has not rebooted", host = name)
+        };
         plan.or_else(
-            |plan| plan.add(give_up.clone()),
+            |plan| {
+                if has_node {
+                    plan.add(give_up.clone());
+                }
+            },
             result,
             |plan| {
                 if let Some(command) = self.round.request.command.clone() {

@@ -48,6 +48,11 @@ pub fn command(text: &str) -> Result<String, String> {
         Err(tr!(
             "leave out sudo: the command runs as root, and sudo would drop the holds on the packages of Kubernetes"
         ))
+    } else if let Some(word) = words(text).find(|word| ["reboot", "shutdown", "poweroff", "halt"].contains(word)) {
+        Err(tr!(
+            "leave out {word}: banister reboots the host itself, after it has stopped the components in order",
+            word
+        ))
     } else {
         Ok(text.trim().into())
     }

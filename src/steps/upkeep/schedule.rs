@@ -138,7 +138,15 @@ fn judge(job: Job, tenants: &BTreeMap<&HostName, &Tenants>, is_continued: bool) 
     let mut findings: Vec<_> = obstacles
         .filter(|(_, obstacle)| !(is_continued && obstacle.refusal == Refusal::Exhausted))
         .filter(|(_, obstacle)| budgets.insert((&obstacle.budget.namespace, &obstacle.budget.name)))
-        .map(|(host, obstacle)| obstacle.finding(host))
+        .map(|(host, obstacle)| {
+            let mut finding = obstacle.finding(host);
+            if tenants[host].staying.contains(&obstacle.pod) {
+                let name = format!("{}/{}", obstacle.budget.namespace, obstacle.budget.name);
+                finding.what =
+                    tr!("disruption budget {name} does not allow pod {pod} to stop", name, pod = obstacle.pod);
+            }
+            finding
+        })
         .collect();
     let mut warn = |what: String, why: &str, fix: &str| {
         findings.push(Finding {

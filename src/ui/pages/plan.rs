@@ -21,6 +21,9 @@ use crate::{
 
 pub fn title(run: &Run) -> String {
     let procedure = &run.intent.goal;
+    if let Some(title) = run.outline.as_ref().and_then(|outline| outline.title.clone()) {
+        return title;
+    }
     match &run.outline {
         Some(outline) if outline.is_complete => procedure.headline(&outline.cluster, &|node| changes(run, node)),
         // An entry with `remove: true` can be gone already, unless the operator has just chosen it.

@@ -14,8 +14,8 @@ layout_options() {
   [[ $UP_LAYOUT != kubeasz || $UP_WORKERS != 0 ]] || die "up: --kubeasz needs a worker, because its masters are cordoned"
   ((UP_EXTERNAL)) || return 0
   [[ $UP_KUBEADM == 1 && $UP_LAYOUT =~ kubeadm|kubespray ]] || die "up: --external-etcd needs --kubeadm or --kubespray"
-  [[ -z $UP_KUBERNETES$UP_CERTIFICATES && $UP_UNUSUAL$UP_PRODUCTION == 00 ]] ||
-    die "up: --external-etcd excludes --kubernetes, --certificates, --unusual and --production"
+  [[ $UP_KUBERNETES != 1.2* && -z $UP_CERTIFICATES && $UP_UNUSUAL$UP_PRODUCTION == 00 ]] ||
+    die "up: --external-etcd excludes Kubernetes before 1.31, --certificates, --unusual and --production"
 }
 
 # on_host HOST SCRIPT: as root.

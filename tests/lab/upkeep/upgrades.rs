@@ -82,8 +82,9 @@ pub fn a_first_master_that_fails_is_rolled_back(story: &Story) {
     assert_runs(story, "1.33.4");
 }
 
-/// Gives CoreDNS an image with an older version than the one in kubeadm's settings.
+/// Lets kubeadm manage CoreDNS, and gives that an image with an older version than the one in kubeadm's settings.
 fn outdate_coredns(story: &Story) {
+    story.kubectl("k -n kube-system get configmap kubeadm-config -o yaml | sed '/disabled: true/d' | k replace -f -");
     for host in story.lab.nodes() {
         story.lab.on(&host.name, "ctr -n k8s.io images tag --force docker.io/lab/coredns:v1.{12.2,11.0}");
     }
@@ -130,6 +131,7 @@ pub fn dnf_and_external_etcd(story: &Story) {
     story.lab.lab(["rpm", "master01", "node01"]);
     reaches(story, "1.34.3", || drop(story.run_with(&UPGRADE, &["1.34", "--etcd", "3.6.15"]).with_code(0)));
     assert_etcd_runs(story, "3.6.15");
+    story.operator.desk.run(&UPGRADE, &story.file()).saying("keep their version").saying("upgrade to 1.35");
     for host in story.lab.nodes() {
         let said =
             story.lab.on(&host.name, "rpm --verify kubelet kubeadm && rpm -q --qf '%{VERSION} ' kube{adm,ctl,let}");

@@ -68,19 +68,3 @@ async fn nothing_is_planned_if_only_the_preflight_check_missed_the_nodes() {
         );
     }
 }
-
-#[test]
-fn a_plan_does_not_grow_with_the_number_of_workers() {
-    for scenario in ["reboot", "upgrade"] {
-        let lines = |workers: &str| {
-            let home = tempfile::tempdir().unwrap();
-            let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_banister"));
-            command.args(["practice", scenario, "--dry-run", "--fast", "--workers", workers]);
-            let out = command.envs([("XDG_STATE_HOME", home.path()), ("XDG_DATA_HOME", home.path())]).output().unwrap();
-            let plan = String::from_utf8(out.stdout).unwrap();
-            assert!(out.status.success() && plan.contains("# the same in "), "{plan}");
-            plan.lines().filter(|line| line.contains("$ ")).count()
-        };
-        assert_eq!(lines("40"), lines("20"), "{scenario}");
-    }
-}

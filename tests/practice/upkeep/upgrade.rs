@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use banister::{
+    cluster::HostName,
     engine::Outcome,
     formats::flags::flag,
     practice::{Fault, Scenario},
     procedures::{BackUp, Task, Upgrade},
+    remote::op::Owner,
     steps::upgrade::Request,
 };
 
@@ -53,7 +55,7 @@ async fn a_patch_release_keeps_manual_edits_and_has_a_way_back() {
 #[tokio::test(start_paused = true)]
 async fn a_larger_jump_takes_one_minor_version_with_its_etcd() {
     let mut outage = cluster("upgrade");
-    outage.finish(to("1.39")).await.says("1.36 → 1.37 → 1.38 → 1.39");
+    outage.finish(to("1.39")).await.says("1.36 → 1.37 → 1.38 → 1.39").says("and not yet 1.39");
     assert_runs(&outage, MINOR);
     outage.desk.practice.with(|world| assert!(world.etcd.processes.iter().all(|one| one.version.1 == 7)));
     outage.assert_blocked(to(OWN), "--snapshot").await;
@@ -98,10 +100,33 @@ async fn a_feature_gate_that_is_known_to_be_removed_blocks_the_download_until_it
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_title_has_the_version_that_this_run_reaches() {
+    let mut outage = cluster("upgrade");
+    let session = outage.session();
+    let start = Box::pin(session.start(&Task::whole(to("1.39")), Box::pin(session.check()).await)).await;
+    assert_eq!(start.prepared.unwrap().unwrap().title.unwrap(), format!("Upgrade Kubernetes to {MINOR}"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pod_whose_manifest_has_just_changed_gets_time_to_start() {
+    let mut outage = cluster("upgrade");
+    outage.desk.practice.with(|world| {
+        let path = std::path::Path::new("/etc/kubernetes/manifests/etcd.yaml");
+        let files = &mut world.hosts.get_mut(&HostName::new("master02")).unwrap().files;
+        let text = files.text(path).unwrap().replace("- etcd\n", "- etcd\n    - --no-such-flag\n");
+        files.put(path, text.into(), 0o600, Owner::root()).unwrap();
+    });
+    tokio::time::sleep(std::time::Duration::from_secs(30)).await;
+    outage.assert_blocked(to(PATCH), "Repeat the command in a minute").await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn no_upgrade_begins_while_a_master_is_down() {
     let mut outage = cluster("upgrade");
     outage.strike(&["master03"], |host| Fault::HostDown { host });
     outage.assert_blocked(to(PATCH), "master03").await;
+    let (_, route) = Box::pin(outage.session().survey(&Upgrade::default())).await;
+    assert!(route.is_err_and(|versions| versions.hosts.len() == 3));
 }
 
 #[tokio::test(start_paused = true)]
@@ -138,6 +163,9 @@ async fn a_return_accepts_only_the_backup_from_before_the_upgrade() {
     let [before, after] = backups(&outage).try_into().unwrap();
     outage.assert_blocked(back(&after), "after the upgrade").await;
     outage.assert_blocked(back("/no/such.tar".as_ref()), "/no/such.tar").await;
+    let junk = outage.desk.home.path().join("junk");
+    std::fs::write(&junk, "x").unwrap();
+    outage.assert_blocked(back(&junk), "not a backup").await;
     outage.run_all(back(&before)).await.ends(Outcome::Done);
     assert_runs(&outage, OWN);
     assert!(!outage.maps().contains(&"later".to_owned()));
