@@ -1156,7 +1156,7 @@
 "etcd member {name} is not a healthy voter": "etcd 成员 {name} 不是正常的 voter"
 "the control plane runs Kubernetes {version}, and each apiserver reads a Secret": "控制平面正在运行 Kubernetes {version}，且每个 apiserver 都能读取 Secret"
 "If the new version causes trouble, {way}.": "如果新版本出现问题，{way}。"
-"The cluster runs {to}, and not yet {wanted}. To take the next step, run `banister upgrade {target} {wanted}` again.": "集群当前运行 {to}，尚未达到 {wanted}。再次运行 `banister upgrade {target} {wanted}` 以继续升级。"
+"The cluster runs {to}, and not yet {version}. To take the next step, run `banister upgrade {target} {version}` again.": "集群当前运行 {to}，尚未达到 {version}。再次运行 `banister upgrade {target} {version}` 以继续升级。"
 "Unlike `kubeadm upgrade`, this has renewed no certificates. Run `banister renew {target} --all` within {days} days.": "与 `kubeadm upgrade` 不同，本次升级没有续期任何证书。在 {days} 天内执行 `banister renew {target} --all`。"
 "the add-ons have their new images": "插件已使用新镜像"
 "{name} has its old image again": "{name} 已恢复旧镜像"

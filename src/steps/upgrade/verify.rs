@@ -143,9 +143,9 @@ impl StepOn<Cluster> for Verify {
         let route = &self.route;
         all.extend(route.request.version.filter(|wanted| wanted.minor > route.to.1).map(|wanted| {
             Remark::Task(tr!(
-                "The cluster runs {to}, and not yet {wanted}. To take the next step, run `banister upgrade {target} {wanted}` again.",
+                "The cluster runs {to}, and not yet {version}. To take the next step, run `banister upgrade {target} {version}` again.",
                 to = route.to,
-                wanted,
+                version = wanted,
                 target = cx.cluster.argument()
             ))
         }));
