@@ -179,7 +179,8 @@ impl Lab {
         let path = self.state().join("other.yaml");
         let mut masters = hosts[..masters].concat();
         if !self.etcd_hosts.is_empty() {
-            masters += &format!("etcd:\n{}", hosts[self.all_masters().len()..][..self.with_etcd().len()].concat());
+            masters.push_str("etcd:\n");
+            masters.push_str(&hosts[self.all_masters().len()..][..self.with_etcd().len()].concat());
         }
         std::fs::write(&path, format!("{head}{more}masters:\n{masters}{workers}")).expect("a file");
         path

@@ -147,7 +147,9 @@ impl Repeats {
         let on_hosts = actions.iter().flat_map(|action| &action.short).filter(|command| !command.hosts.is_empty());
         self.shown.extend(on_hosts.map(|command| command.text.clone()));
         if known > 0 && self.shown.len() == known && batch.iter().all(|turn| !turn.is_served) {
-            actions.iter_mut().for_each(|action| action.short.clear());
+            for action in actions {
+                action.short.clear();
+            }
             self.batches += 1;
             self.hosts.extend(batch.iter().map(|turn| turn.host.name.clone()));
         }
