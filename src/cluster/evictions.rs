@@ -6,6 +6,12 @@ use std::str::FromStr;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodPattern(String);
 
+impl PodPattern {
+    fn matches(&self, pod: &str) -> bool {
+        self.0.strip_suffix('*').map_or(self.0 == pod, |start| pod.starts_with(start))
+    }
+}
+
 impl FromStr for PodPattern {
     type Err = String;
 
@@ -41,12 +47,16 @@ impl Default for Evictions {
 }
 
 impl Evictions {
+    /// The patterns that match none of these pods.
+    pub fn unmatched(&self, pods: &[String]) -> Vec<&str> {
+        let Self::Named(patterns) = self else { return Vec::new() };
+        patterns.iter().filter(|one| !pods.iter().any(|pod| one.matches(pod))).map(|one| one.0.as_str()).collect()
+    }
+
     /// Whether a plan may include the pod `NAMESPACE/NAME`.
     pub fn allow(&self, pod: &str) -> bool {
-        let matches =
-            |PodPattern(text): &PodPattern| text.strip_suffix('*').map_or(text == pod, |start| pod.starts_with(start));
         match self {
-            Self::Named(patterns) => patterns.iter().any(matches),
+            Self::Named(patterns) => patterns.iter().any(|one| one.matches(pod)),
             Self::Prompted => true,
         }
     }

@@ -6,7 +6,7 @@ use banister::{
     actions::ActionProgress,
     cluster::Node,
     engine::Event,
-    inspect::HostObserved,
+    inspect::{HostObserved, NodesSeen},
     procedures::history::Summary,
     ui::Msg,
     watch::{LogLine, LogMsg, Source},
@@ -37,6 +37,16 @@ fn the_second_row_tells_how_many_members_can_fail() {
     seat.shows("! etcd 2/3 healthy, 1 learner · quorum 2 · CAN LOSE 0 MORE").shows("NOSPACE");
     seat.send(Msg::Etcd(Ok(lost), Duration::from_secs(45)))
         .shows("✗ etcd 1/3 healthy, 1 learner · quorum 2 · QUORUM LOST");
+}
+
+#[test]
+fn a_run_shows_which_members_and_nodes_have_the_new_version() {
+    let (mut etcd, mut nodes) = (healthy(), live::nodes(false));
+    etcd.members[0].status.as_mut().unwrap().version = "3.9.1".into();
+    nodes[0].version = "v1.99.1".into();
+    let (mut seat, at) = (at("running"), Duration::from_secs(45));
+    seat.send(Msg::Etcd(Ok(etcd), at)).send(Msg::Nodes(Ok(NodesSeen { asked: host("master01"), nodes }), at));
+    seat.has_row(&["master01", "3.9.1"]).has_row(&["master01", "v1.99.1"]);
 }
 
 #[test]

@@ -52,6 +52,7 @@ impl NodePods {
 pub struct Tenants {
     pub obstacles: Vec<Obstacle>,
     pub staying: Vec<PodName>,
+    pub evicted: Vec<PodName>,
     /// The evicted pods that are the only ready one of their workload.
     pub interrupted: Vec<PodName>,
     /// The workloads and the budgets of the staying pods. Two nodes that share one must not be down together.
@@ -83,6 +84,7 @@ impl Tenants {
     fn add(&mut self, pods: &NodePods, own: &[AppPod], to: &Destinations, chosen: &Evictions) {
         let (staying, evicted): (Vec<_>, Vec<_>) = own.iter().partition(|pod| pods.stays(pod, to, chosen));
         self.obstacles.extend(pods.exceeded(&Vec::from_iter(own), &staying));
+        self.evicted.extend(evicted.iter().map(|pod| pod.id.clone()));
         self.interrupted.extend(evicted.iter().filter(|pod| pods.is_alone(pod)).map(|pod| pod.id.clone()));
         for pod in staying.iter().filter(|pod| pod.has_started()) {
             self.staying.push(pod.id.clone());

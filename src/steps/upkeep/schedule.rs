@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use serde_json::Value;
 
 use crate::{
-    cluster::Role,
+    cluster::{Evictions, Role},
     guard::Mandate,
     inspect::{
         Code, NodeSeen, Severity,
@@ -76,7 +76,7 @@ impl Schedule {
             Some((&host.name, tenants.get(&node.name)?))
         });
         let drained: BTreeMap<_, _> = drained.collect();
-        let mut findings = judge(job, &drained, hosts.iter().any(|host| is_held(host)));
+        let mut findings = judge(job, &drained, &cx.cluster.evictions, hosts.iter().any(|host| is_held(host)));
         let unmatched = hosts.iter().filter(|host| !nodes.contains_key(&host.name));
         findings.extend(unmatched.filter_map(|host| misnamed(cx, host, registered)));
         findings.extend(locks.iter().map(|node| {
@@ -132,7 +132,7 @@ fn apart(batch: Vec<Node>, tenants: &BTreeMap<&HostName, &Tenants>) -> Vec<Vec<N
 }
 
 /// In a run that `is_continued`, a budget can lack healthy pods because of the drain itself.
-fn judge(job: Job, tenants: &BTreeMap<&HostName, &Tenants>, is_continued: bool) -> Vec<Finding> {
+fn judge(job: Job, tenants: &BTreeMap<&HostName, &Tenants>, chosen: &Evictions, is_continued: bool) -> Vec<Finding> {
     let mut budgets = BTreeSet::new();
     let obstacles = tenants.iter().flat_map(|(host, own)| own.obstacles.iter().map(move |obstacle| (host, obstacle)));
     let mut findings: Vec<_> = obstacles
@@ -168,6 +168,15 @@ fn judge(job: Job, tenants: &BTreeMap<&HostName, &Tenants>, is_continued: bool) 
             pods = some_of(&staying)
         );
         warn(what, why, trs!("To evict such a pod and accept the loss, add --evict NAMESPACE/POD."));
+    }
+    let evicted: Vec<_> = tenants.values().flat_map(|own| &own.evicted).map(ToString::to_string).collect();
+    let unmatched = chosen.unmatched(&evicted);
+    if !unmatched.is_empty() {
+        warn(
+            tr!("--evict matches no pod on the nodes that are drained: {patterns}", patterns = some_of(&unmatched)),
+            trs!("If the name is misspelled, the pod that you meant stays on its node."),
+            trs!("Compare it with the output of `kubectl get pods -A -o wide`."),
+        );
     }
     let interrupted: Vec<_> = tenants.values().flat_map(|own| &own.interrupted).collect();
     if !interrupted.is_empty() {

@@ -10,6 +10,7 @@ use crate::{
         etcd::{Member, Membership},
     },
     ui::{
+        brief::distinct,
         draw::{Lines, Tone, bar, span},
         model::{Beat, Etcd, Model, STALE, Target},
         text,
@@ -41,7 +42,7 @@ pub fn summary(model: &Model) -> Span<'static> {
     })
 }
 
-/// One line for each member.
+/// One line for each member. While their versions differ, these replace the latencies.
 pub fn brief(model: &Model, lines: &mut Lines) {
     let Some((membership, _)) = &model.etcd.last else {
         return lines.prose(model.etcd.error.as_deref().unwrap_or_default(), Tone::Warn);
@@ -49,6 +50,7 @@ pub fn brief(model: &Model, lines: &mut Lines) {
     let name = |member: &Member| member.host.as_ref().map_or_else(|| name(member), ToString::to_string);
     let longest = membership.members.iter().map(|member| text::width(&name(member))).max().unwrap_or(0);
     let column = longest.min(lines.width.saturating_sub(22));
+    let versions = distinct(membership.members.iter().filter_map(|member| Some(&member.status.as_ref().ok()?.version)));
     for member in &membership.members {
         let (sign, health, tone) = health(member);
         let (role, role_tone) = role(membership, member);
@@ -56,6 +58,9 @@ pub fn brief(model: &Model, lines: &mut Lines) {
         let state = match (alarm, &member.status, caught_up(membership, member)) {
             (Some(alarm), ..) => span(clean::line(&alarm.kind), Tone::Alarm),
             (.., Some(percent)) if tone == Tone::Good => span(format!("{percent} %"), Tone::Active),
+            (_, Ok(status), _) if tone == Tone::Good && versions.len() > 1 => {
+                span(clean::line(&status.version), Tone::Plain)
+            }
             (_, Ok(status), _) if tone == Tone::Good => span(text::latency(status.latency), Tone::Dim),
             _ => span(health, tone),
         };

@@ -109,12 +109,17 @@ fn without_node(model: &Model) -> impl Iterator<Item = &Node> {
     model.cluster.masters.target().filter(|host| of(model, host).is_none())
 }
 
-/// The worst first. Without room for each node, those in the same state share a line.
+/// The worst first. Without room for each node, those in the same state share a line. While the kubelets' versions differ, a
+/// Ready node shows its version as its state.
 pub fn brief(model: &Model, lines: &mut Lines) {
     let Some((seen, _)) = &model.nodes.last else {
         return lines.prose(model.nodes.tried.first().map_or("", |(_, why)| why), Tone::Warn);
     };
-    let mut groups = grouped(&seen.nodes, |node| describe(node));
+    let is_mixed = seen.nodes.windows(2).any(|pair| pair[0].version != pair[1].version);
+    let mut groups = grouped(&seen.nodes, |&node| match describe(node) {
+        (sign, _, Tone::Good) if is_mixed => (sign, node.version.as_str(), Tone::Good),
+        state => state,
+    });
     groups.sort_by_key(|((.., tone), _)| (*tone != Tone::Bad, *tone == Tone::Good));
     for ((sign, state, tone), nodes) in groups {
         if seen.nodes.len() < lines.height {
@@ -126,7 +131,7 @@ pub fn brief(model: &Model, lines: &mut Lines) {
             continue;
         }
         let names = ranges(nodes.iter().map(|node| without_domain(&node.name)));
-        let words = if tone == Tone::Good { names } else { format!("{state}: {names}") };
+        let words = if tone == Tone::Good && !is_mixed { names } else { format!("{state}: {names}") };
         let before = lines.all.len();
         lines.marked(span(sign, tone), 2, &words, Tone::Plain);
         lines.shorten(before + 3);

@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use banister::{
-    cluster::HostName,
+    cluster::{Evictions, HostName},
     engine::Outcome,
     practice::Fault,
     procedures::{Reboot, Task},
@@ -88,6 +88,17 @@ async fn a_host_whose_node_is_not_recognized_does_not_reboot_undrained() {
 async fn a_budget_that_would_block_a_drain_is_refused() {
     let mut outage = crate::practice::settings::cluster("reboot");
     outage.assert_blocked(Reboot::default(), "apps/database").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pod_to_evict_that_does_not_exist_is_named() {
+    let mut outage = crate::practice::settings::cluster("reboot");
+    Arc::make_mut(&mut outage.file).evictions =
+        Evictions::Named(["apps/*", "apps/typo"].map(|pattern| pattern.parse().unwrap()).into());
+    let session = outage.session();
+    let start = Box::pin(session.start(&Task::whole(Reboot::default()), Box::pin(session.check()).await)).await;
+    let mut findings = start.checked.observed.findings.iter();
+    assert!(findings.any(|one| one.what.ends_with("that are drained: apps/typo")));
 }
 
 #[tokio::test(start_paused = true)]
