@@ -8377,3 +8377,190 @@ upgrade.workers:
           - 下次重启时自行升级
         why: >-
           Kubernetes 允许 kubelet 的版本在一定范围内低于 apiserver。再次执行同一条命令即可升级其余节点。
+
+recover.protect:
+  expected_seconds: 1
+  en:
+    title: Protect the volumes
+    what: >-
+      Sets the reclaim policy Retain for each volume whose claim returns. The policy stays that way after the recovery.
+    why: >-
+      With the policy Delete, Kubernetes destroys a volume as soon as its claim is gone. A backup of etcd has no volume
+      data, so this step comes first.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each of these volumes has the reclaim policy Retain.
+    undo:
+      short: "none: the old policy could destroy the data"
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 保护存储卷
+    what: >-
+      将每个待恢复 PVC 对应的卷的回收策略设为 Retain。恢复结束后该策略保持不变。
+    why: >-
+      回收策略为 Delete 时，PVC 一旦删除，Kubernetes 就会销毁对应的卷。etcd 备份不包含卷中的数据，因此先执行这一步。
+    runbook: >-
+      手册未涉及此内容。
+    verify: 这些卷的回收策略均为 Retain。
+    undo:
+      short: "无：原策略可能销毁数据"
+      until: 无需回滚
+      cost: 无
+
+recover.await:
+  expected_seconds: 30
+  en:
+    title: Wait for the deletion to end
+    what: >-
+      Waits until the objects that are being deleted are gone. It changes nothing.
+    why: >-
+      Kubernetes cannot cancel a deletion, and a terminating namespace accepts no new objects. banister does not remove
+      finalizers, because their controllers may still have work to do.
+    runbook: >-
+      The runbook does not cover this.
+    verify: None of the objects is terminating.
+    undo:
+      short: "not needed: it only waits"
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 等待删除结束
+    what: >-
+      等待正在删除的对象消失。不做任何变更。
+    why: >-
+      Kubernetes 无法取消删除，处于 Terminating 状态的命名空间也不接受新对象。banister 不会移除 finalizer，因为相应的控制器可能还有工作要做。
+    runbook: >-
+      手册未涉及此内容。
+    verify: 没有对象处于 Terminating 状态。
+    undo:
+      short: "不需要：只等待"
+      until: 无需回滚
+      cost: 无
+
+recover.create:
+  expected_seconds: 3
+  en:
+    title: Create the missing objects
+    what: >-
+      Creates the missing objects through the API, and leaves all others as they are. Each volume is first reserved for
+      the claim that returns. Secrets, claims and network policies come before the workloads, and custom resources after
+      them.
+    why: >-
+      Writing to etcd directly would bypass validation and the allocation of addresses. Each object gets a new UID, so it
+      is created without its owners: the garbage collector would delete an object that names an old UID. An operator that
+      finds its Secrets and claims does not generate new passwords or empty volumes.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The API has each of the objects.
+    undo:
+      short: "none: deleting them again could destroy data"
+      until: nothing to roll back
+      cost: You can delete the objects with kubectl.
+  zh:
+    title: 创建缺失的对象
+    what: >-
+      通过 API 创建缺失的对象，其他对象保持不变。每个卷会先预留给待恢复的 PVC。Secret、PVC 和网络策略先于工作负载创建，自定义资源最后创建。
+    why: >-
+      直接写入 etcd 会绕过校验和地址分配。每个对象都会获得新的 UID，因此创建时不带属主引用：垃圾回收器会删除引用旧 UID 的对象。Operator 能找到原有的 Secret 和 PVC，就不会生成新密码或空卷。
+    runbook: >-
+      手册未涉及此内容。
+    verify: API 中已有每个对象。
+    undo:
+      short: "无：再次删除可能销毁数据"
+      until: 无需回滚
+      cost: 可以用 kubectl 删除这些对象。
+
+recover.connect:
+  expected_seconds: 2
+  en:
+    title: Connect objects to their owners
+    what: >-
+      Gives the recovered objects their owner references, with the new UIDs of the owners. Objects that were under
+      server-side apply get their field managers back.
+    why: >-
+      An operator manages and cleans up only the objects that it owns. Without the old field managers, the next
+      server-side apply would report conflicts.
+    runbook: >-
+      The runbook does not cover this.
+    verify: Each reference names the current UID of its owner.
+    undo:
+      short: "not needed: it changes only recovered objects"
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 恢复对象的属主引用
+    what: >-
+      为已恢复的对象补上属主引用，并使用属主的新 UID。原先由服务端应用管理的对象会恢复其字段管理器。
+    why: >-
+      Operator 只管理和清理属于它的对象。缺少原有的字段管理器时，下一次服务端应用会报告冲突。
+    runbook: >-
+      手册未涉及此内容。
+    verify: 每个引用都指向属主当前的 UID。
+    undo:
+      short: "不需要：只修改已恢复的对象"
+      until: 无需回滚
+      cost: 无
+
+recover.replace:
+  expected_seconds: 2
+  en:
+    title: Replace changed objects
+    what: >-
+      Gives objects that exist the content that they had in the source. Their UIDs, owners and finalizers stay.
+    why: >-
+      An object can have been edited by mistake, or created again with different content. The diff comes from a dry run in
+      the API, and hides the values of Secrets. An object that changes after its diff was shown is not replaced.
+    runbook: >-
+      The runbook does not cover this.
+    interrupts: workloads whose pod template changes
+    verify: Each object has the content that its diff has shown.
+    undo:
+      short: "none: recover again from the snapshot in the plan"
+      until: nothing to roll back
+      cost: The changes that were made after this step are lost.
+  zh:
+    title: 替换已变更的对象
+    what: >-
+      将现有对象的内容恢复为数据来源中的版本。UID、属主和 finalizer 保持不变。
+    why: >-
+      对象可能被误改，或以不同内容重新创建。差异来自 API 的试运行，其中不显示 Secret 的值。显示差异之后又发生变化的对象不会被替换。
+    runbook: >-
+      手册未涉及此内容。
+    interrupts: Pod 模板发生变化的工作负载
+    verify: 每个对象的内容都与差异中显示的一致。
+    undo:
+      short: "无：可从计划中的快照再次恢复"
+      until: 无需回滚
+      cost: 这一步之后的变更会丢失。
+
+recover.verify:
+  expected_seconds: 15
+  en:
+    title: Wait for the applications
+    what: >-
+      Waits until each recovered claim is bound to its old volume, and each workload has as many ready pods as before. It
+      changes nothing.
+    why: >-
+      An object in the API does not prove that its application runs. A workload that had unready pods before its deletion
+      is not expected to do better now.
+    runbook: >-
+      The runbook does not cover this.
+    verify: The claims are bound, and the workloads are as ready as before.
+    undo:
+      short: "not needed: it only waits"
+      until: nothing to roll back
+      cost: none
+  zh:
+    title: 等待应用就绪
+    what: >-
+      等待每个已恢复的 PVC 绑定到原来的卷，并且每个工作负载的就绪 Pod 数与之前相同。不做任何变更。
+    why: >-
+      API 中存在对象并不能证明应用在运行。删除前就有未就绪 Pod 的工作负载，不要求现在全部就绪。
+    runbook: >-
+      手册未涉及此内容。
+    verify: PVC 已绑定，工作负载的就绪情况与之前相同。
+    undo:
+      short: "不需要：只等待"
+      until: 无需回滚
+      cost: 无

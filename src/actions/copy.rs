@@ -313,8 +313,8 @@ async fn store(mut from: DuplexStream, to: &mut PrivateFile) -> std::io::Result<
 }
 
 /// Runs [`PrivateFile::finish_snapshot`], which reads the whole file.
-pub(super) async fn finish_snapshot(file: PrivateFile, sha256: String, revision: i64) -> std::io::Result<bool> {
-    tokio::task::spawn_blocking(move || file.finish_snapshot(&sha256, revision)).await?
+async fn finish_snapshot(file: PrivateFile, sha256: String, revision: i64) -> std::io::Result<bool> {
+    Ok(tokio::task::spawn_blocking(move || file.finish_snapshot(&sha256, revision)).await??.is_some())
 }
 
 /// The part of a pipeline that encrypts. It is empty without recipients.

@@ -33,6 +33,7 @@ pub mod proof;
 pub mod proxy;
 pub mod reach;
 pub mod ready_pods;
+pub mod recover;
 pub mod recovery;
 pub mod recycle;
 pub mod restart;

@@ -2,24 +2,20 @@
 
 use std::path::PathBuf;
 
-use futures::TryStreamExt as _;
-use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
-
 use super::{
     Action, ActionContext, ActionError, ActionProgress, ShortCommand, Shown,
-    copy::{finish_snapshot, local, through_age},
+    copy::{local, through_age},
     fail,
 };
 use crate::{
-    backups::{PrivateFile, PublicKey},
+    backups::PublicKey,
     guard::Impact,
-    inspect::Database,
-    pki::hex,
+    inspect::{
+        Database,
+        snapshot::{self, SaveError},
+    },
     remote::{etcd::EtcdError, short},
 };
-
-/// The database can get larger after the plan, but a host must not send without end.
-const MARGIN: u64 = 1 << 30;
 
 #[derive(Debug)]
 pub struct StreamSnapshot {
@@ -54,31 +50,14 @@ impl Action for StreamSnapshot {
     }
 
     async fn run(&self, cx: &ActionContext) -> Result<(), ActionError> {
-        let not_written = |error| local(&self.file, &error);
-        let mut file = PrivateFile::create(&self.file, &self.encrypt_to).map_err(not_written)?;
-        let Database { id, size, .. } = self.of;
         let seen = cx.etcd.look().await?;
-        let member = seen.by_id(id).ok_or(EtcdError::NoSuchMember { id })?;
-        let revision = member.status.as_ref().map_or(0, |status| status.revision);
-        let mut parts = cx.etcd.snapshot(&seen, member).await?;
-        let mut sum = Context::new(&SHA256);
-        let mut tail = Vec::new();
-        let mut done = 0;
-        while done < size.saturating_add(MARGIN)
-            && let Some(part) = parts.try_next().await?
-        {
-            file.append(&part).map_err(not_written)?;
-            done += part.len() as u64;
-            tail.extend(part);
-            sum.update(tail.drain(..tail.len().saturating_sub(SHA256_OUTPUT_LEN)).as_slice());
-            let _ = cx.progress.send(ActionProgress::Bytes { done, total: size.max(done) });
+        let member = seen.by_id(self.of.id).ok_or(EtcdError::NoSuchMember { id: self.of.id })?;
+        let progress = |done| drop(cx.progress.send(ActionProgress::Bytes { done, total: self.of.size.max(done) }));
+        match snapshot::save(&cx.etcd.clone().into(), &seen, member, &self.file, &self.encrypt_to, progress).await {
+            Ok(_) => Ok(()),
+            Err(SaveError::Etcd(error)) => Err(error.into()),
+            Err(SaveError::File(error)) => Err(local(&self.file, &error)),
+            Err(error @ SaveError::Checksum(_)) => fail(error.to_string()),
         }
-        let is_intact = sum.clone().finish().as_ref() == tail;
-        sum.update(&tail);
-        let sha256 = hex(sum.finish().as_ref());
-        if is_intact && finish_snapshot(file, sha256, revision).await.map_err(not_written)? {
-            return Ok(());
-        }
-        fail(tr!("the snapshot of {name} has a wrong checksum; run again", name = self.of.name))
     }
 }

@@ -64,6 +64,14 @@ impl Printing {
             Command::Plan(args) => {
                 Self { stdout: Stdout::Events(args.output), detail: detail(args.verbose), is_quiet: false }
             }
+            // It prints one document, and no events.
+            Command::Backup(args) if args.compares() => {
+                let is_json = args.no_tui().output == Some(Format::Json);
+                Self {
+                    stdout: Stdout::Check(if is_json { CheckFormat::Json } else { CheckFormat::Text }),
+                    ..Self::default()
+                }
+            }
             _ => command.no_tui().map(Self::of_run).unwrap_or_default(),
         }
     }

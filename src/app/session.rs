@@ -184,9 +184,9 @@ impl Session {
         Some(newest.file_name()?.to_string_lossy().into_owned())
     }
 
-    /// Records the working state that a successful run has left. A routine task changes no configuration.
+    /// Records the working state that a successful run has left. A routine task or a recovery changes no configuration.
     pub async fn record_after(&self, goal: &Goal) {
-        if self.record.is_some() && !goal.is_routine() {
+        if self.record.is_some() && !goal.is_routine() && !matches!(goal, Goal::Recover(_)) {
             let _ = tokio::time::timeout(RECORDS_WITHIN, Box::pin(self.check_after(goal.is_undo(), &|_| ()))).await;
         }
     }
@@ -301,7 +301,7 @@ impl Session {
         goal.instead(checked, &self.home.backups(&self.cluster))
     }
 
-    fn workplace(&self, task: &Task) -> Workplace {
+    pub fn workplace(&self, task: &Task) -> Workplace {
         let dir = self.home.run_logs(&self.cluster);
         let run_logs: Arc<dyn RunLogs> = if task.goal.is_routine() {
             Arc::new(RoutineLogs(RunLogDir(dir.join(task.goal.id()))))

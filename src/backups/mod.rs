@@ -17,7 +17,7 @@ pub use history::{History, KubeSystem, Lineage, Point, Suspicion};
 pub use lineage::Live;
 pub use list::{Listed, list, remove};
 pub use manifest::{Blob, Certificate, Contents, Entry, Kind, Manifest, Master, Summary};
-pub use private::{Note, PrivateFile, is_encrypted, is_snapshot, name_for};
+pub use private::{Note, PrivateFile, SavedSnapshot, is_encrypted, is_snapshot, name_for};
 pub use read::{Backup, LARGEST_PART, is_backup, open_snapshot};
 pub use retention::{Retention, assumed_keep, ca_keys};
 pub use stream::Source;

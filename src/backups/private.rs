@@ -97,9 +97,9 @@ impl PrivateFile {
         Ok(())
     }
 
-    /// Finishes a snapshot that has at least this `revision`. Returns `false`, and deletes it, unless reading it again gives this
+    /// Finishes a snapshot that has at least this `revision`. Returns `None`, and deletes it, unless reading it again gives this
     /// checksum.
-    pub fn finish_snapshot(self, sha256: &str, revision: i64) -> io::Result<bool> {
+    pub fn finish_snapshot(self, sha256: &str, revision: i64) -> io::Result<Option<SavedSnapshot>> {
         let keys = self.sink.finish()?;
         let of_file = sha256_of(self.partial.path())?;
         let of_content = if keys.is_empty() {
@@ -108,7 +108,7 @@ impl PrivateFile {
             sha256_from(stream::open(self.partial.path(), &keys).map_err(io::Error::other)?)?
         };
         if of_content != sha256 {
-            return Ok(false);
+            return Ok(None);
         }
         if !keys.is_empty() {
             let mut note = Self::create(&Note::path(&self.path), &[])?;
@@ -116,7 +116,22 @@ impl PrivateFile {
             note.finish()?;
         }
         self.partial.persist(&self.path)?;
-        Ok(true)
+        Ok(Some(SavedSnapshot { path: self.path, keys }))
+    }
+}
+
+/// A snapshot that this process has saved, and can read even if it is encrypted.
+pub struct SavedSnapshot {
+    pub path: PathBuf,
+    keys: Keys,
+}
+
+impl SavedSnapshot {
+    pub fn open(&self) -> io::Result<Box<dyn stream::Source>> {
+        if self.keys.is_empty() {
+            return Ok(Box::new(File::open(&self.path)?));
+        }
+        stream::open(&self.path, &self.keys).map_err(io::Error::other)
     }
 }
 
@@ -132,7 +147,7 @@ pub struct Note {
 }
 
 impl Note {
-    fn path(snapshot: &Path) -> PathBuf {
+    pub fn path(snapshot: &Path) -> PathBuf {
         snapshot.with_added_extension("json")
     }
 

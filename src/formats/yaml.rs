@@ -41,6 +41,29 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, YamlError> {
     }
 }
 
+/// Writes a value for kubectl. That reads YAML 1.1, in which unquoted strings such as `on` or `1_0` have other types.
+pub fn for_kubectl(value: &serde_json::Value) -> String {
+    use serde_json::Value;
+
+    /// The library has no option for quotes, but uses them for a string with control characters.
+    fn marked(text: &str) -> String {
+        let is_plain = text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '/')
+            && !["y", "n", "yes", "no", "on", "off"].iter().any(|word| text.eq_ignore_ascii_case(word));
+        if is_plain || text.contains('\n') { text.into() } else { format!("\u{1}quoted\u{1}{text}") }
+    }
+
+    fn mark(value: &Value) -> Value {
+        match value {
+            Value::String(text) => marked(text).into(),
+            Value::Array(all) => all.iter().map(mark).collect(),
+            Value::Object(all) => all.iter().map(|(key, value)| (marked(key), mark(value))).collect(),
+            other => other.clone(),
+        }
+    }
+
+    serde_yaml::to_string(&mark(value)).unwrap_or_default().replace(r"\x01quoted\x01", "")
+}
+
 /// Parses all documents of a text: one for JSON, any number for YAML.
 pub fn documents<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, YamlError> {
     if text.len() > LARGEST {

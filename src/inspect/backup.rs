@@ -54,13 +54,7 @@ pub fn age(backup: &Listed, now: i64) -> String {
 
 impl Checked {
     fn find_backups(&self, dir: &Path) -> Vec<Listed> {
-        let search = BackupSearch { cluster: &self.cluster, observed: &self.observed, dir, identity: None };
-        let mut all = search.find();
-        // The others come from the test of a restore, or from a cluster that shares a CA with this one.
-        all.retain(|listed| {
-            listed.summary.cluster == self.cluster.name || search.has_listed_master(listed) != Some(false)
-        });
-        all
+        BackupSearch { cluster: &self.cluster, observed: &self.observed, dir, identity: None }.of_own_masters()
     }
 
     /// Reads the history of the data in etcd for [`Self::read_backups`], if there are backups and etcd has quorum.

@@ -61,6 +61,15 @@ impl BackupSearch<'_> {
         self.with_ca(&if ca.is_empty() { self.remembered_ca().unwrap_or_default() } else { ca })
     }
 
+    /// Like [`Self::find`], without the backups from the test of a restore, or from a cluster that shares a CA with this one.
+    pub fn of_own_masters(&self) -> Vec<Listed> {
+        let mut all = self.find();
+        all.retain(|listed| {
+            listed.summary.cluster == self.cluster.name || self.has_listed_master(listed) != Some(false)
+        });
+        all
+    }
+
     /// If no host has a CA, the name identifies the cluster, or else the addresses of its masters do.
     fn remembered_ca(&self) -> Option<BTreeSet<String>> {
         if let Some(named) = backups::list(self.dir).into_iter().next() {

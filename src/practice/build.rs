@@ -87,6 +87,10 @@ pub fn build(scenario: &Scenario, options: Options) -> Result<Practice, Scenario
         kube::kube_proxy::install(&mut world);
     }
     save_snapshots(&mut world, scenario);
+    if scenario.deleted_shop {
+        kube::applications::apply(&mut world, kube::applications::SHOP);
+        kube::applications::delete_namespace(&mut world, "shop");
+    }
     // Members that cannot connect now, for example with expired certificates, received the objects earlier.
     world.etcd.clusters.values_mut().for_each(|etcd| etcd.behind.clear());
     for fault in &scenario.faults {

@@ -8,7 +8,7 @@ use super::{balancers::VirtualIp, faults::Fault, roster::Group};
 use crate::{cluster::file::FileErrors, lang::Words, remote::op::Owner};
 
 /// Built-in scenarios by name. The first one is the default.
-const BUILT_IN: [(&str, &str); 24] = [
+const BUILT_IN: [(&str, &str); 25] = [
     ("etcd-3.4", include_str!("../../assets/practice/etcd-3.4.yaml")),
     ("etcd-3.3", include_str!("../../assets/practice/etcd-3.3.yaml")),
     ("etcd-3.5", include_str!("../../assets/practice/etcd-3.5.yaml")),
@@ -33,6 +33,7 @@ const BUILT_IN: [(&str, &str); 24] = [
     ("old-key", include_str!("../../assets/practice/old-key.yaml")),
     ("reboot", include_str!("../../assets/practice/reboot.yaml")),
     ("upgrade", include_str!("../../assets/practice/upgrade.yaml")),
+    ("deleted-namespace", include_str!("../../assets/practice/deleted-namespace.yaml")),
 ];
 
 pub(super) const KUBECONFIG: &str = include_str!("../../assets/practice/layouts/kubeconfig");
@@ -63,6 +64,7 @@ pub enum ScenarioError {
 
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "keys of a file")]
 pub struct Scenario {
     /// Whether other commands than `practice`, such as `renew`, get it [unchanged](Self::unchanged).
     #[serde(default)]
@@ -88,6 +90,9 @@ pub struct Scenario {
     /// Whether the cluster runs the applications of `applications.yaml`.
     #[serde(default)]
     pub applications: bool,
+    /// Whether the namespace of `shop.yaml` has just been deleted.
+    #[serde(default)]
+    pub deleted_shop: bool,
     /// Whether kube-proxy runs as the DaemonSet of `kube-proxy.yaml`.
     #[serde(default)]
     pub kube_proxy: bool,

@@ -10,7 +10,7 @@ use crate::{
     engine::{About, Phase, run_log::current_kind},
     steps::{
         addresses, backup, balancers, calico, canary, certs, clients, control_plane, copy, defrag, encryption, etcd,
-        host, kubeadm, node, rebuild, repair, restore, sans, settings, transition, upgrade, upkeep, verify,
+        host, kubeadm, node, rebuild, recover, repair, restore, sans, settings, transition, upgrade, upkeep, verify,
     },
 };
 
@@ -178,6 +178,12 @@ const KINDS: &[Kind] = &[
     kept(&transition::restart::READERS),
     kept(&transition::restart::TOKENS),
     kept(&transition::verify::ABOUT),
+    kept(&recover::AWAIT),
+    kept(&recover::CONNECT),
+    kept(&recover::CREATE),
+    kept(&recover::PROTECT),
+    kept(&recover::REPLACE),
+    kept(&recover::VERIFY),
     kept(&upgrade::addons::ABOUT),
     kept(&upgrade::fetch::ABOUT),
     kept(&upgrade::images::ABOUT),

@@ -59,6 +59,7 @@ procedures! {
     Encrypt,
     Reboot,
     Upgrade,
+    Recover,
 }
 
 impl Goal {

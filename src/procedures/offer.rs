@@ -58,6 +58,8 @@ pub enum Next {
     CheckAgain,
     /// The operator chooses a host.
     AskHost(Vec<HostChoice>),
+    /// The operator picks from the objects that were deleted or changed.
+    AskObject,
 }
 
 /// What the operator types, with the edit so far.
@@ -99,6 +101,14 @@ pub struct Way {
 pub struct HostChoice {
     pub node: Node,
     pub next: Next,
+}
+
+/// A namespace or an object to recover. An added object is only listed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Pick {
+    pub label: String,
+    pub note: String,
+    pub intent: Option<Intent>,
 }
 
 /// A procedure to plan, with its change of the cluster file.

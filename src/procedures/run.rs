@@ -175,7 +175,10 @@ pub async fn prepare(
 
 /// Whether a run deletes outdated copies at its end. One that repairs the cluster does not, because they may still be needed.
 fn prunes(task: &Task, examination: &Examination) -> bool {
-    let is_recovery = matches!(task.goal, Goal::Repair(_) | Goal::Restore(_) | Goal::Rebuild(_) | Goal::Refresh(_));
+    let is_recovery = matches!(
+        task.goal,
+        Goal::Repair(_) | Goal::Restore(_) | Goal::Rebuild(_) | Goal::Refresh(_) | Goal::Recover(_)
+    );
     // The plan of the first round has announced all steps of a rotation, so a later round adds none.
     let is_later_round = matches!(&task.goal, Goal::Rotate(rotate) if !rotate.done.is_empty());
     task.goal.profile().nature == Nature::Change
@@ -185,9 +188,11 @@ fn prunes(task: &Task, examination: &Examination) -> bool {
         && !examination.precedes_restore
 }
 
-/// Whether the last stage of a task gets a canary. A repair lists its own.
+/// Whether the last stage of a task gets a canary. A repair lists its own, and a recovery changes no component.
 fn ends_with_canary(task: &Task) -> bool {
-    task.goal.profile().nature == Nature::Change && task.stop_after.is_none() && !matches!(task.goal, Goal::Repair(_))
+    task.goal.profile().nature == Nature::Change
+        && task.stop_after.is_none()
+        && !matches!(task.goal, Goal::Repair(_) | Goal::Recover(_))
 }
 
 /// Lists the steps up to the last phase of the task.

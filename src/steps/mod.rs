@@ -19,6 +19,7 @@ pub mod kubeadm;
 pub mod node;
 mod prelude;
 pub mod rebuild;
+pub mod recover;
 pub mod repair;
 pub mod restore;
 pub mod rollout;

@@ -205,7 +205,7 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
     if let Some((field, typed)) = &model.field {
         let label = match field {
             Field::Search => tr!("Search:"),
-            Field::Help => tr!("Type to filter:"),
+            Field::Help | Field::Objects => tr!("Type to filter:"),
             Field::Address => tr!("Address of any master, as [user@]host[:port]:"),
             Field::Form(Form::NewMasters(edit)) => match edit.remove.first() {
                 None => tr!("New masters, as NAME ADDRESS, NAME ADDRESS:"),

@@ -76,7 +76,7 @@ impl Item {
 
     /// The cursor and the digit before the label, and the tone of both.
     fn lead(&self, model: &Model, is_selected: bool) -> (String, Tone) {
-        let has_digit = self.place < DIGITS && !model.is_typing(&Field::Help);
+        let has_digit = self.place < DIGITS && !model.is_filtering();
         let digit = if has_digit { digit(self.place) } else { " ".into() };
         match self.does {
             _ if is_selected => (format!("▶ {digit} "), Tone::Active),
@@ -104,6 +104,9 @@ impl Item {
 
 /// The menu that the keys move in.
 pub fn items(model: &Model) -> Vec<Item> {
+    if let Some((Field::Objects, typed)) = &model.field {
+        return super::picker::items(model, typed);
+    }
     let Some((Field::Help, typed)) = &model.field else { return of_page(model) };
     let keys = HELP.into_iter().filter(|(action, ..)| action.applies(model));
     let keys = keys.map(|(action, name, does)| Item::new(name, lang::words(does), Does::Key(action)));
@@ -140,7 +143,7 @@ pub fn selected(model: &Model, items: &[Item]) -> Option<usize> {
     let recommended = || active.min_by_key(|(_, item)| std::cmp::Reverse(item.urgency())).map(|(at, _)| at);
     let possible = || items.iter().position(|item| item.does != Does::Nothing);
     let chosen = model.selected.map(|at| at.min(last)).or_else(recommended);
-    if model.has_rows() && !model.is_typing(&Field::Help) {
+    if model.has_rows() && !model.is_filtering() {
         chosen.filter(|_| !model.focus.cursors.contains_key(&model.page))
     } else {
         chosen.or_else(possible).or(Some(0))
@@ -153,7 +156,11 @@ pub fn add(model: &Model, lines: &mut Lines) -> Range<usize> {
     let widest = |part: fn(&Item) -> &str| {
         items.iter().filter(|item| !item.note.is_empty()).map(|item| text::width(part(item))).max().unwrap_or(0)
     };
-    let column = widest(|item| &item.label).min(lines.width / 2);
+    let column = widest(|item| &item.label).min(if model.is_typing(&Field::Objects) {
+        lines.width * 2 / 3
+    } else {
+        lines.width / 2
+    });
     let aside = widest(|item| &item.aside);
     let chosen = selected(model, &items);
     let mut range = 0..0;

@@ -159,6 +159,8 @@ pub enum Msg {
     Checked(Arc<Cluster>, Arc<Observed>, Summary),
     /// What would block the steps that apply the cluster file. It follows [`Msg::Checked`], because it takes longer to find.
     StepBlockers(Vec<Finding>),
+    /// The result of [`Effect::Compare`].
+    Compared(super::Picks),
     /// Opens the plan page, as if the operator had chosen this action.
     Intend(Intent),
     /// Numbers of the planned steps and of all steps.
@@ -201,6 +203,8 @@ pub enum Effect {
     Open(Place),
     /// Reads the cluster file and all hosts again.
     Check,
+    /// Lists the objects that were deleted or changed.
+    Compare,
     Plan(Intent),
     /// Starts the run of the plan page.
     Start(Pace),

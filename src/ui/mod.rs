@@ -30,6 +30,7 @@ mod model;
 mod offers;
 mod pages;
 mod panels;
+mod picker;
 pub mod plain;
 pub mod runbook;
 mod steps;
@@ -47,6 +48,7 @@ pub use message::{
     Ask, ConnectState, DrillMsg, DrillWish, Effect, Known, Lesson, Msg, Now, Outline, Place, Secret, Start,
 };
 pub use model::{Model, SMALLEST, Setup};
+pub use picker::Picks;
 pub use theme::Theme;
 pub use update::update;
 pub use view::view;

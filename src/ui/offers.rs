@@ -107,6 +107,7 @@ fn does(offer: usize, host: Option<usize>, next: Next) -> Does {
         Next::Ask { form, proposal } => Does::Type(Field::Form(form), proposal),
         Next::AskHost(_) => Does::List(List::Hosts(offer)),
         Next::AskWay(_) => Does::List(List::Ways { offer, host }),
+        Next::AskObject => Does::Type(Field::Objects, String::new()),
         Next::CheckAgain => Does::Key(Action::Again),
     }
 }

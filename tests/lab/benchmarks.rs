@@ -33,6 +33,7 @@ mod outages;
 mod parts;
 mod prompt;
 mod reader;
+mod recover;
 mod renew;
 mod restore;
 mod results;

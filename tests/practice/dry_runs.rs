@@ -42,7 +42,7 @@ use crate::support::{
 };
 
 const COMMANDS: &str = "apply,add,remove,replace,renew,renew --all,repair,restore,backup,defrag,san,ca extend,ca rotate,undo,\
-     config set,config set --preset,config adopt,encryption enable,encryption rotate,reboot,upgrade";
+     config set,config set --preset,config adopt,encryption enable,encryption rotate,reboot,upgrade,recover";
 
 /// The pairs of the gate: each scenario with its commands.
 const SAMPLE: [(&str, &str); 19] = [
@@ -65,6 +65,7 @@ const SAMPLE: [(&str, &str); 19] = [
     ("old-key", "encryption rotate,encryption enable"),
     ("reboot", "reboot"),
     ("upgrade", "upgrade"),
+    ("deleted-namespace", "recover"),
 ];
 
 /// The number of tests that share the pairs.
@@ -89,6 +90,7 @@ fn goal(command: &str) -> Goal {
         "encryption rotate" => Encrypt(Wanted::Rotate).into(),
         "reboot" => Reboot::default().into(),
         "upgrade" => Upgrade::default().into(),
+        "recover" => super::recover::shop().into(),
         "undo" => Undo.into(),
         _ => panic!("unknown command {command}"),
     }

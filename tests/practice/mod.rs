@@ -55,6 +55,7 @@ mod proof;
 mod questions;
 mod ready_pods;
 mod rebuild;
+mod recover;
 mod remedies;
 mod remove;
 mod renew;

@@ -643,3 +643,8 @@
 "Hosts to reboot:": "要重启的主机："
 "Command to run before each reboot:": "每次重启前执行的命令："
 "Version, and a directory with its files if needed:": "版本，以及存放其文件的目录（如需要）："
+"Choose what to recover. The plan follows.": "选择要找回的内容，随后显示计划。"
+"Saving etcd's history, and comparing it with the newest backup…": "正在保存 etcd 的历史记录，并与最新备份比较…"
+"{shown} of {all}": "{shown}/{all}"
+"No deleted or changed object was found.": "未发现被删除或变更的对象。"
+"Select an object that was deleted or changed.": "选择一个被删除或变更的对象。"

@@ -25,7 +25,7 @@ use crate::{
     },
 };
 
-/// Checks a Kubernetes cluster over SSH, changes its masters, renews certificates, and backs up and restores etcd.
+/// Checks, repairs, changes and upgrades the control plane of a Kubernetes cluster over SSH, and backs up and restores etcd.
 #[derive(Debug, Parser)]
 #[command(version, after_help = EXIT_CODES)]
 pub struct Cli {
@@ -115,6 +115,8 @@ pub enum Command {
     Defrag(super::DefragArgs),
     /// Restore etcd from a surviving member, a snapshot or a backup after quorum is lost
     Restore(super::RestoreArgs),
+    /// Bring a deleted namespace or object back, without touching anything else
+    Recover(super::RecoverArgs),
     /// Roll back the latest change in reverse order; removing a master is permanent
     Undo(UndoArgs),
     /// Take and verify a backup of etcd and of all masters' keys and configuration
@@ -366,6 +368,9 @@ pub enum Format {
     Text,
     Json,
     Markdown,
+    /// Only `recover` has it.
+    #[value(skip)]
+    Yaml,
 }
 
 #[derive(Debug, Args)]

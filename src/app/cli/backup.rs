@@ -26,10 +26,13 @@ pub struct BackupArgs {
     #[arg(long, value_name = "KEY")]
     pub encrypt_to: Vec<String>,
     /// Test an existing backup instead of taking one; name the cluster to include a trial restore
-    #[arg(long, value_name = "BACKUP", conflicts_with_all = ["to", "keep", "encrypt_to", "accept_new_history", "dry_run"])]
+    #[arg(long, value_name = "BACKUP", group = "existing", conflicts_with_all = ["to", "keep", "encrypt_to", "accept_new_history", "dry_run"])]
     pub verify: Option<PathBuf>,
+    /// List the objects that were deleted, changed or added since this backup, or since the newest one
+    #[arg(long, value_name = "BACKUP", num_args = 0..=1, group = "existing", requires = "file", conflicts_with_all = ["to", "keep", "encrypt_to", "accept_new_history", "dry_run"])]
+    pub diff: Option<Vec<PathBuf>>,
     /// File containing the age private key for an encrypted backup
-    #[arg(long, value_name = "FILE", requires = "verify")]
+    #[arg(long, value_name = "FILE", requires = "existing")]
     pub identity: Option<PathBuf>,
     #[command(flatten)]
     no_tui: NoTui,
@@ -41,11 +44,15 @@ pub struct BackupArgs {
 }
 
 impl BackupArgs {
+    pub(in crate::app) fn compares(&self) -> bool {
+        self.diff.is_some()
+    }
+
     /// A backup interrupts nothing, so cron needs no flag for it.
     pub(in crate::app) fn no_tui(&self) -> NoTui {
         let has_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
         NoTui {
-            plain: self.no_tui.plain || !has_terminal || self.verify.is_some(),
+            plain: self.no_tui.plain || !has_terminal || self.verify.is_some() || self.compares(),
             auto_approve: Some(Risk::Reversible),
             ..self.no_tui
         }

@@ -85,6 +85,13 @@ pub(super) fn of(command: &str, group: Option<&str>) -> String {
             example(trs!("See which data a restore would use"), "restore prod --dry-run"),
             example(trs!("Restore from a specific backup"), "restore prod --snapshot backup.tar"),
         ],
+        "recover" => vec![
+            example(trs!("Get a deleted namespace back"), "recover prod --namespace shop"),
+            example(
+                trs!("Print a deleted object instead of creating it"),
+                "recover prod configmap/web -n shop -o yaml",
+            ),
+        ],
         "undo" => vec![
             example(trs!("See what would be rolled back"), "undo prod --dry-run"),
             example(trs!("Review the plan, then confirm each step"), "undo prod --step"),
@@ -95,6 +102,7 @@ pub(super) fn of(command: &str, group: Option<&str>) -> String {
                 "backup prod --to /srv/backups --keep 14 --quiet",
             ),
             example(trs!("Test that a backup can be restored"), "backup prod --verify backup.tar"),
+            example(trs!("See which objects were deleted or changed since the last backup"), "backup prod --diff"),
         ],
         "report" => vec![example(trs!("Save the report as Markdown"), "report prod > report.md")],
         "approve" => {

@@ -35,8 +35,9 @@ impl Command {
             Self::Defrag(args) => args.task(),
             Self::Repair(args) => args.task(),
             Self::Restore(args) => args.task(),
+            Self::Recover(args) if !args.prints_objects() => Task::whole(args.procedure()),
             Self::Undo(args) => args.task(),
-            Self::Backup(args) if args.verify.is_none() => Task::whole(args.procedure().ok()?),
+            Self::Backup(args) if args.verify.is_none() && !args.compares() => Task::whole(args.procedure().ok()?),
             _ => return None,
         })
     }
@@ -49,6 +50,7 @@ impl Command {
             | Self::Repair(super::RepairArgs { run, .. })
             | Self::Restore(RestoreArgs { run, .. })
             | Self::Practice(PracticeArgs { run, .. }) => Some(run),
+            Self::Recover(args) => Some(&args.target.run),
             Self::Reboot(args) => Some(&args.target.run),
             Self::Upgrade(args) => args.version.map(|_| &args.run),
             Self::San(command) => Some(&command.target().run),

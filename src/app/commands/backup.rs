@@ -16,6 +16,10 @@ pub async fn run(hosts: &Hosts, args: &BackupArgs, theme: Theme, console: &Conso
     if let Some(path) = &args.verify {
         return verify_backup::run(Some(hosts), path, args, console).await;
     }
+    if let Some(named) = &args.diff {
+        let backup = named.first().map(AsRef::as_ref);
+        return Box::pin(super::objects::print_diff(hosts, backup, args.identity.as_deref(), console)).await;
+    }
     let task = Task::whole(args.procedure().map_err(|why| console.bad_input(why))?);
     let flags = args.no_tui().flags(OnFailure::Undo, args.take_over_lock);
     run_steps(hosts, task, flags, args.pace.extras(theme), console).await
@@ -31,6 +35,9 @@ pub async fn simulate(scenario: &Scenario, args: &BackupArgs, theme: Theme, cons
         return Err(
             console.bad_input(trs!("a backup of a simulated cluster must not be stored with real backups; omit --to"))
         );
+    }
+    if args.diff.as_ref().is_some_and(|named| !named.is_empty()) {
+        return Err(console.bad_input(trs!("a practice cluster cannot use backups on this machine")));
     }
     let practice = practice::build(scenario, Options::default()).map_err(|why| console.bad_input(why))?;
     run(&Hosts::Practice(practice), args, theme, console).await

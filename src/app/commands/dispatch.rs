@@ -5,6 +5,7 @@ use std::{path::Path, sync::Arc};
 use super::{
     approve, backup, check, config, masters,
     no_tui::{self, Console},
+    objects,
     plan::{self, DryRun},
     practice, replay, report, upgrade,
 };
@@ -82,6 +83,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         }
         Command::Encryption(command) => command.mode().file(),
         Command::Reboot(args) => &args.target.file,
+        Command::Recover(args) => &args.target.file,
         Command::Upgrade(args) => &args.file,
         Command::Defrag(args) => &args.file,
         Command::Repair(args) => &args.file,
@@ -147,6 +149,9 @@ async fn run_on_scenario(command: Command, mut scenario: Scenario, theme: Theme,
         Command::Report(args) => return practice::report(&scenario, args),
         Command::Backup(args) => return backup::simulate(&scenario, args, theme, console).await,
         Command::Restore(args) => practice::refuse_local_source(&scenario, args, console)?,
+        Command::Recover(args) if args.snapshot.is_some() => {
+            return Err(console.bad_input(trs!("a practice cluster cannot use backups on this machine")));
+        }
         Command::Check(args) if args.save.is_some() || args.textfile.is_some() => {
             let why = trs!("--save and --textfile are only for real clusters; leave them out for a practice scenario");
             return Err(console.bad_input(why));
@@ -191,6 +196,10 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
             let hosts = &hosts.clone().evicting(Evictions::Named(args.evict.clone()));
             run_whole(hosts, args.task().goal, &args.target, theme, console).await
         }
+        Command::Recover(args) if args.prints_objects() => {
+            Box::pin(objects::print_manifests(hosts, &args.procedure(), console)).await
+        }
+        Command::Recover(args) => run_whole(hosts, args.procedure().into(), &args.target, theme, console).await,
         Command::Upgrade(args) => {
             let hosts = &hosts.clone().evicting(Evictions::Named(args.evict.clone()));
             if args.version.is_none() {

@@ -7,6 +7,7 @@ mod config;
 pub mod dispatch;
 mod masters;
 pub mod no_tui;
+mod objects;
 mod plan;
 pub mod practice;
 mod replay;

@@ -91,6 +91,10 @@ fn goal_of(scenario: &str) -> Goal {
         _ if scenario == "manual-edits" => Adopt(Disputes::PerHost).into(),
         _ if scenario == "plain-secrets" => Encrypt(Wanted::Enable).into(),
         _ if scenario == "old-key" => Encrypt(Wanted::Rotate).into(),
+        Ok(Scenario { deleted_shop: true, .. }) => {
+            let request = crate::inspect::recover::Request { namespace: Some("shop".into()), ..Default::default() };
+            crate::procedures::Recover(request).into()
+        }
         _ if scenario == "reboot" => Reboot::default().into(),
         _ if scenario == "upgrade" => Upgrade::default().into(),
         Ok(Scenario { cas_last: Some(_), .. }) => Extend::default().into(),

@@ -288,6 +288,7 @@ impl<'t> Tui<'t> {
                 Err(why) => self.tell(Msg::Problem(why)),
             },
             Effect::Check => self.check(),
+            Effect::Compare => self.compare(),
             Effect::Plan(intent) => self.plan(&intent).unwrap_or_else(|why| self.tell(Msg::Problem(why))),
             Effect::Start(pace) => self.start(pace),
             Effect::StopSoon => self.stop.store(true, Ordering::SeqCst),

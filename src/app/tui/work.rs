@@ -23,8 +23,8 @@ use crate::{
     cluster::Cluster,
     engine::{Confirmed, Ending, Event, Pace, Risk, StepId, event::Outcome, questions::Ahead},
     inspect::{Checked, Finding, Severity},
-    procedures::{Goal, Task, history::Summary, offer::Intent},
-    ui::Msg,
+    procedures::{Goal, Recover, Task, history::Summary, offer::Intent},
+    ui::{Msg, Picks},
 };
 
 impl Tui<'_> {
@@ -103,6 +103,28 @@ impl Tui<'_> {
         } else if let Some(next) = self.stages.then.take() {
             self.continue_with(next);
         }
+    }
+
+    /// Lists the objects that can be recovered. It runs beside a check, which would otherwise never end.
+    pub fn compare(&mut self) {
+        let (Some(session), Some((mut checked, _))) = (self.session.clone(), self.checked.clone()) else { return };
+        let to = self.asker.to.clone();
+        tokio::spawn(async move {
+            let workplace = session.workplace(&Task::whole(Recover::default()));
+            let comparison = Box::pin(Recover::compare(&mut checked, &workplace, None, None)).await;
+            let remark = match comparison.as_ref().map(|comparison| &comparison.backup) {
+                Some(Ok((path, _))) => {
+                    tr!(
+                        "Compared with {file} and etcd's history.",
+                        file = path.file_name().unwrap_or_default().display()
+                    )
+                }
+                Some(Err(why)) => tr!("This list has only the last five to ten minutes: {why}.", why = why.0.what),
+                None => checked.observed.blocking().first().map(Finding::headline).unwrap_or_default(),
+            };
+            let all = comparison.iter().flat_map(Recover::picks).collect();
+            let _ = to.send(Inner::Msg(Msg::Compared(Picks { remark, all })));
+        });
     }
 
     /// Opens the plan of the next stage of the same command.

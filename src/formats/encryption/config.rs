@@ -78,6 +78,11 @@ impl EncryptionConfig {
         Readability::Unreadable
     }
 
+    /// The object in an encrypted value, if one of its keys fits.
+    pub fn decrypt(&self, value: &[u8]) -> Option<Vec<u8>> {
+        self.providers().find_map(|provider| provider.decrypt(value))
+    }
+
     pub fn has_providers_of(&self, other: &Self) -> bool {
         other.providers().all(|needed| self.providers().any(|own| own == needed))
     }

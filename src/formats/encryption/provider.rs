@@ -1,4 +1,4 @@
-//! Tests whether a key fits a stored value. Only the first 16 bytes are decrypted: they have the object's type, not its data.
+//! Decrypts stored values. The test whether a key fits needs only the first 16 bytes, which have the object's type, not its data.
 
 use aes::cipher::{BlockCipherDecrypt, BlockCipherEncrypt, KeyInit, KeyIvInit, StreamCipher};
 use base64::{Engine, engine::general_purpose::STANDARD};
@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 const ENCRYPTED: &str = "k8s:enc:";
 /// Enough bytes for the prefix with the key's name, a nonce, a tag and one block.
 const SAMPLE_SIZE: usize = 200;
+
+const TAG: usize = 16;
 
 type Block = [u8; 16];
 
@@ -95,9 +97,26 @@ impl Provider {
     pub fn reads(&self, sample: &Sample) -> bool {
         self.claim(sample).is_some_and(|data| match self {
             Self::Identity => true,
-            Self::Key { cipher, secret, .. } => cipher.first_block(secret, data).is_some_and(starts_an_object),
+            Self::Key { cipher, secret, .. } => cipher
+                .decrypt(secret, data, 1)
+                .and_then(|plain| plain.first_chunk().copied())
+                .is_some_and(starts_an_object),
             Self::Kms { .. } => false,
         })
+    }
+
+    /// The object in an encrypted value, if it has the key. Authentication tags are not tested: a snapshot has a checksum.
+    pub fn decrypt(&self, value: &[u8]) -> Option<Vec<u8>> {
+        let (Self::Key { cipher, secret, .. }, sample) = (self, Sample::of(value)) else { return None };
+        let prefix = sample.0.len() - self.claim(&sample).filter(|_| self.reads(&sample))?.len();
+        let mut plain = cipher.decrypt(secret, &value[prefix..], usize::MAX)?;
+        let surplus = match cipher {
+            Cipher::AesCbc => usize::from(*plain.last()?),
+            Cipher::AesGcm => TAG,
+            Cipher::Secretbox => 0,
+        };
+        plain.truncate(plain.len().checked_sub(surplus)?);
+        Some(plain)
     }
 }
 
@@ -115,38 +134,48 @@ impl Cipher {
         }
     }
 
-    fn first_block(self, key: &[u8], data: &[u8]) -> Option<Block> {
+    /// Decrypts up to this number of blocks. The result still ends with the padding of CBC, or with as many bytes as GCM's tag has.
+    fn decrypt(self, key: &[u8], data: &[u8], blocks: usize) -> Option<Vec<u8>> {
         match (self, key.len()) {
             (Self::Secretbox, _) => {
                 // The nonce is followed by the tag, whose key takes the first 32 bytes of the stream.
-                let mut stream = [0; 48];
+                let mut stream = vec![0; 32];
+                stream.extend(data.get(24 + TAG..)?.chunks(16).take(blocks).flatten());
                 salsa20::XSalsa20::new_from_slices(key, data.get(..24)?).ok()?.apply_keystream(&mut stream);
-                xor(&stream[32..], data.get(40..)?)
+                Some(stream.split_off(32))
             }
-            (_, 16) => self.first_aes_block::<aes::Aes128>(key, data),
-            (_, 24) => self.first_aes_block::<aes::Aes192>(key, data),
-            _ => self.first_aes_block::<aes::Aes256>(key, data),
+            (_, 16) => self.decrypt_aes::<aes::Aes128>(key, data, blocks),
+            (_, 24) => self.decrypt_aes::<aes::Aes192>(key, data, blocks),
+            _ => self.decrypt_aes::<aes::Aes256>(key, data, blocks),
         }
     }
 
-    fn first_aes_block<A: KeyInit + BlockCipherEncrypt + BlockCipherDecrypt>(
+    fn decrypt_aes<A: KeyInit + BlockCipherEncrypt + BlockCipherDecrypt>(
         self,
         key: &[u8],
         data: &[u8],
-    ) -> Option<Block> {
+        blocks: usize,
+    ) -> Option<Vec<u8>> {
         let aes = A::new_from_slice(key).ok()?;
+        let mut plain = Vec::new();
         if self == Self::AesCbc {
-            let mut block = data.get(16..32)?.to_vec();
-            aes.decrypt_block(block.as_mut_slice().try_into().ok()?);
-            return xor(&block, data);
+            for (previous, block) in data.chunks(16).zip(data.get(16..)?.chunks(16)).take(blocks) {
+                let mut block = block.to_vec();
+                aes.decrypt_block(block.as_mut_slice().try_into().ok()?);
+                plain.extend(xor(&block, previous));
+            }
+        } else {
+            // GCM encrypts the first block with the counter 2.
+            for (count, block) in (2_u32..).zip(data.get(12..)?.chunks(16)).take(blocks) {
+                let mut counter = [&data[..12], &count.to_be_bytes()].concat();
+                aes.encrypt_block(counter.as_mut_slice().try_into().ok()?);
+                plain.extend(xor(&counter, block));
+            }
         }
-        // GCM encrypts the first block with the counter 2.
-        let mut counter = [data.get(..12)?, &2_u32.to_be_bytes()].concat();
-        aes.encrypt_block(counter.as_mut_slice().try_into().ok()?);
-        xor(&counter, &data[12..])
+        Some(plain)
     }
 }
 
-fn xor(one: &[u8], other: &[u8]) -> Option<Block> {
-    Some((u128::from_ne_bytes(*one.first_chunk()?) ^ u128::from_ne_bytes(*other.first_chunk()?)).to_ne_bytes())
+fn xor(one: &[u8], other: &[u8]) -> impl Iterator<Item = u8> {
+    one.iter().zip(other).map(|(one, other)| one ^ other)
 }

@@ -61,19 +61,28 @@ impl Resource {
 
     /// Returns `None` for a key that is not an API object. `prefix` is the value of `--etcd-prefix`.
     pub fn of_key(key: &str, prefix: &str) -> Option<Self> {
+        Self::with_name(key, prefix).map(|(resource, _)| resource)
+    }
+
+    /// Like [`Self::of_key`], with the rest of the key: `NAME` or `NAMESPACE/NAME`.
+    pub fn with_name<'k>(key: &'k str, prefix: &str) -> Option<(Self, &'k str)> {
         let below = key.trim_start_matches('/').strip_prefix(prefix.trim_matches('/'))?;
-        let mut parts = below.strip_prefix('/')?.split('/');
-        let name = match (parts.next()?, parts.next()?) {
+        let (first, rest) = below.strip_prefix('/')?.split_once('/')?;
+        let (second, after_second) = rest.split_once('/').unwrap_or((rest, ""));
+        let (name, rest) = match (first, second) {
             ("masterleases" | "peerserverleases" | "ranges", _) => return None,
-            (group, name) if group.contains('.') => return Some(Self { name: name.into(), group: Some(group.into()) }),
-            ("services", "endpoints") => "endpoints",
-            ("minions", _) => "nodes",
-            ("controllers", _) => "replicationcontrollers",
-            ("ingress", _) => "ingresses",
-            ("podsecuritypolicy", _) => "podsecuritypolicies",
-            (name, _) => name,
+            (group, name) if group.contains('.') => {
+                return Some((Self { name: name.into(), group: Some(group.into()) }, after_second));
+            }
+            ("services", "endpoints") => ("endpoints", after_second),
+            ("services", "specs") => ("services", after_second),
+            ("minions", _) => ("nodes", rest),
+            ("controllers", _) => ("replicationcontrollers", rest),
+            ("ingress", _) => ("ingresses", rest),
+            ("podsecuritypolicy", _) => ("podsecuritypolicies", rest),
+            (name, _) => (name, rest),
         };
-        Some(Self { name: name.into(), group: CORE.contains(&name).then(String::new) })
+        Some((Self { name: name.into(), group: CORE.contains(&name).then(String::new) }, rest))
     }
 
     pub(super) fn matched_by(&self, pattern: &str) -> Option<Match> {

@@ -27,6 +27,11 @@ codes! {
     StepUnsafe = "step.unsafe",
     StepGuard = "step.guard",
 
+    RecoverSource = "recover.source",
+    RecoverLoss = "recover.loss",
+    RecoverNote = "recover.note",
+    RecoverBlocked = "recover.blocked",
+
     RestoreSource = "restore.source",
     RestoreLoss = "restore.loss",
     RestoreNotNeeded = "restore.not-needed",

@@ -97,7 +97,7 @@ pub struct Revision {
 }
 
 /// One write in [`WRITES`].
-pub(super) struct Write<'a> {
+pub(in crate::inspect) struct Write<'a> {
     pub revision: i64,
     pub key: &'a [u8],
     /// 0 for a deletion.
@@ -107,7 +107,7 @@ pub(super) struct Write<'a> {
 }
 
 impl<'a> Write<'a> {
-    pub fn of(entry: &'a Entry) -> Self {
+    pub(super) fn of(entry: &'a Entry) -> Self {
         Self {
             revision: revision_in(&entry.key),
             key: protobuf::bytes(&entry.value, 1).unwrap_or_default(),
@@ -116,6 +116,15 @@ impl<'a> Write<'a> {
             has_lease: protobuf::number(&entry.value, 6).is_some_and(|lease| lease != 0),
         }
     }
+}
+
+/// Visits every write that a snapshot on this machine still has, in no particular order. It blocks.
+pub(in crate::inspect) fn scan_writes(
+    file: Box<dyn crate::backups::Source>,
+    mut visit: impl FnMut(Write<'_>),
+) -> Result<(), String> {
+    let scan = async { Database::open(File::Here(file)).await?.scan(WRITES, |entry| visit(Write::of(&entry))).await };
+    scan.now_or_never().unwrap_or_else(|| Err(super::bolt::damaged()))
 }
 
 fn revision_in(bytes: &[u8]) -> i64 {

@@ -32,7 +32,7 @@ impl LocalSnapshot {
     }
 
     /// Compares the checksum at its end. Returns the sha256 of the whole snapshot.
-    pub(super) async fn verify(&self, size: u64) -> Result<String, String> {
+    pub(in crate::inspect) async fn verify(&self, size: u64) -> Result<String, String> {
         let file = self.open()?;
         let sum = tokio::task::spawn_blocking(move || sum_if_intact(file, size)).await.map_err(|e| e.to_string())?;
         sum.map_err(|e| e.to_string())?.ok_or_else(|| tr!("it is damaged: its checksum is wrong"))

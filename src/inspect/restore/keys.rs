@@ -50,8 +50,17 @@ pub(super) struct Fit {
 }
 
 /// The encryption configs among the files of a backup.
-pub(super) fn configs_in(files: &Contents) -> Vec<EncryptionConfig> {
+pub(in crate::inspect) fn configs_in(files: &Contents) -> Vec<EncryptionConfig> {
     files.values().filter_map(|file| EncryptionConfig::parse(file.expose())).collect()
+}
+
+/// The encryption config of an apiserver. `None` if it cannot be read.
+pub(in crate::inspect) async fn running_config(
+    remote: &Reader,
+    host: &HostName,
+    apiserver: &Component,
+) -> Option<EncryptionConfig> {
+    Some(MasterKeys::read(remote, host, apiserver).await.ok()?.keyring.config)
 }
 
 impl MasterKeys {

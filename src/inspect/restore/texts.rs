@@ -150,11 +150,13 @@ pub(super) fn other_source(last: &LastRestore) -> Finding {
 /// `has_other_data` is true if the operator can have a reason to overwrite it.
 pub(super) fn has_quorum(working: &[&Survivor], has_other_data: bool) -> Finding {
     let fix = if has_other_data {
-        trs!("To replace its data, add --overwrite-etcd, or run without --no-tui.")
+        trs!(
+            "To get deleted objects back, use `banister recover`, which keeps all later writes. To replace all data, add --overwrite-etcd, or run without --no-tui."
+        )
     } else {
         trs!(
-            "If a member is down or damaged, `banister check` shows how to repair or replace it. To return \
-             to older data, specify it with --snapshot."
+            "To get deleted objects back, use `banister recover`, which keeps all later writes. If a member is down \
+             or damaged, `banister check` shows how to repair or replace it. To return to older data, specify it with --snapshot."
         )
     };
     let what = tr!("etcd has quorum on {hosts}", hosts = hosts(working));

@@ -56,7 +56,8 @@ fn revision_in(key: &[u8]) -> Option<i64> {
 
 fn writes(store: &Store) -> Bucket {
     let mut writes = Bucket::new();
-    for kv in store.all() {
+    let recent = store.deleted.iter().filter(|(_, (revision, _))| *revision > store.compacted);
+    for kv in recent.clone().filter_map(|(_, (_, last))| last.as_ref()).chain(store.all()) {
         let fields = [
             bytes_field(1, &kv.key),
             number_field(2, kv.create_revision),
@@ -66,7 +67,7 @@ fn writes(store: &Store) -> Bucket {
         ];
         writes.insert(revision_key(kv.mod_revision, 0), fields.concat());
     }
-    for (sub, (key, revision)) in store.deleted.iter().filter(|(_, at)| **at > store.compacted).enumerate() {
+    for (sub, (key, (revision, _))) in recent.enumerate() {
         writes.insert([revision_key(*revision, sub), b"t".into()].concat(), bytes_field(1, key));
     }
     writes
@@ -120,7 +121,7 @@ impl Database {
                     lease: 0,
                 });
             } else {
-                store.deleted.insert(key, mod_revision);
+                store.remove(&key, mod_revision);
             }
         }
         let members = buckets.get("members")?.values().map(|value| serde_json::from_slice(value).ok());

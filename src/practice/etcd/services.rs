@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use etcd_client::proto as pb;
-use futures::stream::Empty;
+use futures::stream::{self, BoxStream, Empty};
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -244,7 +244,7 @@ impl pb::PbClusterService for At {
 
 #[async_trait]
 impl pb::PbMaintenanceService for At {
-    type SnapshotStream = Empty<Result<pb::PbSnapshotResponse, Status>>;
+    type SnapshotStream = BoxStream<'static, Result<pb::PbSnapshotResponse, Status>>;
 
     async fn alarm(&self, request: Request<pb::PbAlarmRequest>) -> Answer<pb::PbAlarmResponse> {
         let pb::PbAlarmRequest { action, member_id, alarm } = request.into_inner();
@@ -331,7 +331,9 @@ impl pb::PbMaintenanceService for At {
     }
 
     async fn snapshot(&self, _: Request<pb::PbSnapshotRequest>) -> Answer<Self::SnapshotStream> {
-        unknown("Snapshot")
+        let file = self.read(|here| Ok(here.cluster.database(here.process.member).snapshot())).await?;
+        let part = |blob: &[u8]| Ok(pb::PbSnapshotResponse { blob: blob.into(), ..Default::default() });
+        Ok(Response::new(Box::pin(stream::iter(file.chunks(32 << 10).map(part).collect::<Vec<_>>()))))
     }
 
     async fn move_leader(&self, request: Request<pb::PbMoveLeaderRequest>) -> Answer<pb::PbMoveLeaderResponse> {

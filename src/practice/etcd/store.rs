@@ -1,4 +1,4 @@
-//! Keys in etcd. Only the newest revision of each key is stored.
+//! Keys in etcd. Of their history, only the last deletion of each key is stored.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -13,8 +13,8 @@ pub struct Store {
     pub revision: i64,
     /// Revision of the last compaction; 0 if there was none.
     pub compacted: i64,
-    /// Revisions at which keys were deleted.
-    pub(super) deleted: BTreeMap<Vec<u8>, i64>,
+    /// The revision at which each key was last deleted, and its value before that.
+    pub(super) deleted: BTreeMap<Vec<u8>, (i64, Option<PbKeyValue>)>,
     /// Copies share them until a write.
     keys: Arc<BTreeMap<Vec<u8>, PbKeyValue>>,
 }
@@ -42,8 +42,11 @@ impl Store {
     }
 
     pub(super) fn insert(&mut self, kv: PbKeyValue) {
-        self.deleted.remove(&kv.key);
         Arc::make_mut(&mut self.keys).insert(kv.key.clone(), kv);
+    }
+
+    pub(super) fn remove(&mut self, key: &[u8], revision: i64) {
+        self.deleted.insert(key.into(), (revision, Arc::make_mut(&mut self.keys).remove(key)));
     }
 
     /// Hash of the keys that were last written up to this revision.
@@ -112,8 +115,7 @@ impl Store {
     pub fn delete(&mut self, request: &PbDeleteRequest) -> PbDeleteResponse {
         let gone: Vec<_> = self.within(&request.key, &request.range_end).into_iter().cloned().collect();
         for kv in &gone {
-            Arc::make_mut(&mut self.keys).remove(&kv.key);
-            self.deleted.insert(kv.key.clone(), self.revision + 1);
+            self.remove(&kv.key, self.revision + 1);
         }
         self.revision += i64::from(!gone.is_empty());
         let deleted = i64::try_from(gone.len()).unwrap_or(i64::MAX);

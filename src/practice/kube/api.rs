@@ -45,7 +45,7 @@ impl Asked<'_> {
         self.method != "GET" && !self.is_dry_run() && !only_asks
     }
 
-    fn is_dry_run(&self) -> bool {
+    pub(super) fn is_dry_run(&self) -> bool {
         self.query.contains("dryRun=All")
     }
 }
@@ -133,7 +133,7 @@ fn try_answer(world: &mut World, host: &HostName, pid: u32, asked: &Asked<'_>) -
     let path = asked.path.trim_end_matches('/');
     match path {
         // The simulator has no admission plugins.
-        _ if asked.is_dry_run() && is_master => return Ok(Reply::success()),
+        _ if asked.is_dry_run() && is_master && asked.method != "PUT" => return Ok(Reply::success()),
         "/healthz" | "/livez" | "/readyz" => {
             let mut checks = vec![("etcd", etcd.is_some())];
             if path == "/readyz" {

@@ -8,6 +8,8 @@ use crate::practice::{clock::epoch_ms, world::World};
 
 const APPLICATIONS: &str = include_str!("../../../assets/practice/applications.yaml");
 
+pub const SHOP: &str = include_str!("../../../assets/practice/shop.yaml");
+
 /// Marks a workload or a pod that nothing may restart unless the operator chooses it.
 const PROTECTED: &str = "practice/protected";
 
@@ -27,6 +29,8 @@ fn list_of(object: &Value) -> String {
         "rolebinding" | "clusterrolebinding" => "apis/rbac.authorization.k8s.io/v1",
         _ => "api/v1",
     };
+    let named = object["apiVersion"].as_str().filter(|version| version.contains('/'));
+    let group = named.map_or_else(|| group.into(), |version| format!("apis/{version}"));
     let namespace = object["metadata"]["namespace"].as_str().map(|name| format!("/namespaces/{name}"));
     format!("/{group}{}/{kind}s", namespace.unwrap_or_default())
 }
@@ -48,6 +52,16 @@ pub fn apply(world: &mut World, yaml: &str) {
         } else if object["spec"]["template"].is_object() {
             object["metadata"]["annotations"][controllers::SIMULATED] = "".into();
         }
+        let namespace = object["metadata"]["namespace"].clone();
+        let owners = object.pointer_mut("/metadata/ownerReferences").and_then(Value::as_array_mut);
+        for owner in owners.into_iter().flatten() {
+            let list = list_of(
+                &json!({ "apiVersion": owner["apiVersion"], "kind": owner["kind"], "metadata": { "namespace": namespace } }),
+            );
+            if let Some(stored) = store.objects.get(&format!("{list}/{}", owner["name"].as_str().unwrap_or_default())) {
+                owner["uid"] = stored.value["metadata"]["uid"].clone();
+            }
+        }
         store.create(&list_of(&object), object, now, providers.map_or("", |all| all.first()));
     }
     controllers::reconcile(store, std::time::Duration::ZERO);
@@ -55,7 +69,27 @@ pub fn apply(world: &mut World, yaml: &str) {
         pod.value["metadata"]["annotations"][ORIGINAL] = json!("");
     }
     controllers::reconcile(store, world.clock.now());
+    super::volumes::reconcile(store);
     super::token_controller::fill_secrets(world, etcd, now);
+    registry::save(world);
+}
+
+/// Deletes a namespace with all of its objects, and reclaims their volumes.
+pub fn delete_namespace(world: &mut World, name: &str) {
+    let now = world.clock.now();
+    for store in world.kube.stores.values_mut() {
+        // The workloads have long been ready.
+        controllers::reconcile(store, now + std::time::Duration::from_mins(1));
+    }
+    registry::save(world);
+    let (own, inside) = (format!("/api/v1/namespaces/{name}"), format!("/namespaces/{name}/"));
+    for store in world.kube.stores.values_mut() {
+        store.remove(&own);
+        for path in store.objects.keys().filter(|path| path.contains(&inside)).cloned().collect::<Vec<_>>() {
+            store.remove(&path);
+        }
+        super::volumes::reconcile(store);
+    }
     registry::save(world);
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{objects::Store, registry};
 use crate::{
-    formats::flags::flag,
+    formats::{encryption::EncryptionConfig, flags::flag},
     practice::{
         clock::epoch_ms,
         files::{Entry, Kind},
@@ -22,7 +22,6 @@ const AES_CBC: (&str, usize) = ("k8s:enc:aescbc:v1:", 32);
 const SECRETBOX: (&str, usize) = ("k8s:enc:secretbox:v1:", 56);
 /// The start of a provider with a key for `secretbox`.
 const IS_SECRETBOX: &str = "secretbox/";
-const FIRST_BLOCK: [u8; 16] = *b"k8s\0\n\x0c\n\x02v1\x12\x06Secr";
 
 /// The providers of an apiserver, each as `NAME:SECRET` or `secretbox/NAME:SECRET`. The provider `identity` is an empty text.
 #[derive(Debug, Clone)]
@@ -69,21 +68,36 @@ pub(super) fn is_secret(path: &str) -> bool {
     path.contains("/secrets/")
 }
 
-/// The start of an encrypted value, up to its first block. The simulator stores the readable object after it.
-pub(super) fn header(provider: &str) -> Option<Vec<u8>> {
+/// Encrypts as an apiserver does, except that the nonce and the tag are zeros.
+pub(super) fn encrypt(provider: &str, plain: &[u8]) -> Option<Vec<u8>> {
     let (name, secret) = provider.split_once(':')?;
     let secret = STANDARD.decode(secret).ok()?;
     if let Some(name) = name.strip_prefix(IS_SECRETBOX) {
-        // The first 32 bytes of the stream are the key of the tag, which stays empty like the nonce.
-        let mut stream = [&[0; 32][..], &FIRST_BLOCK].concat();
+        // The first 32 bytes of the stream are the key of the tag.
+        let mut stream = [&[0; 32][..], plain].concat();
         salsa20::XSalsa20::new_from_slices(&secret, &[0; 24]).ok()?.apply_keystream(&mut stream);
         return Some([format!("{}{name}:", SECRETBOX.0).as_bytes(), &[0; 40], &stream[32..]].concat());
     }
-    let mut block = FIRST_BLOCK.into();
-    aes::Aes256::new_from_slice(&secret).ok()?.encrypt_block(&mut block);
-    Some([format!("{}{name}:", AES_CBC.0).as_bytes(), &[0; 16], &block].concat())
+    let aes = aes::Aes256::new_from_slice(&secret).ok()?;
+    let padding = 16 - plain.len() % 16;
+    let mut value = [format!("{}{name}:", AES_CBC.0).as_bytes(), &[0; 16]].concat();
+    for block in [plain, &vec![u8::try_from(padding).ok()?; padding]].concat().chunks(16) {
+        let mut block: Vec<_> = block.iter().zip(&value[value.len() - 16..]).map(|(one, other)| one ^ other).collect();
+        aes.encrypt_block(block.as_mut_slice().try_into().ok()?);
+        value.extend(block);
+    }
+    Some(value)
 }
 
+pub(super) fn decrypt(provider: &str, value: &[u8]) -> Option<Vec<u8>> {
+    let (cipher, key) = provider.strip_prefix(IS_SECRETBOX).map_or(("aescbc", provider), |key| ("secretbox", key));
+    let (name, secret) = key.split_once(':').filter(|_| value.starts_with(b"k8s:enc:"))?;
+    let providers = json!([{ cipher: { "keys": [{ "name": name, "secret": secret }] } }]);
+    let config = json!({ "kind": "EncryptionConfiguration", "resources": [{ "providers": providers }] });
+    EncryptionConfig::parse(config.to_string().as_bytes())?.decrypt(value)
+}
+
+/// Releases before 0.3.0 have stored the readable object after one encrypted block.
 pub(super) fn without_header(value: &[u8]) -> &[u8] {
     let rest = |(prefix, size): (&str, usize)| {
         value.strip_prefix(prefix.as_bytes())?.splitn(2, |byte| *byte == b':').nth(1)?.get(size..)

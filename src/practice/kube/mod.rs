@@ -28,6 +28,7 @@ mod oidc;
 pub mod options;
 pub mod packages;
 pub(super) mod pki;
+mod plain;
 pub mod process;
 pub mod proxy;
 mod reach;
@@ -40,5 +41,6 @@ pub mod shutdown;
 mod state;
 mod token_controller;
 pub mod tokens;
+mod volumes;
 
 pub use state::{Kube, listener, powered_off, settle, started, stopped, wake};

@@ -228,7 +228,7 @@ impl Store {
         if self.objects.contains_key(&path) {
             return None;
         }
-        value["metadata"]["uid"] = uid(&[&path, &now.to_string()]).into();
+        value["metadata"]["uid"] = uid(&[&path, &now.to_string(), &self.version.to_string()]).into();
         value["metadata"]["creationTimestamp"] = rfc3339(now).into();
         Some(self.put(&path, value, now, sealing))
     }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::resources::merge;
+use super::plain::merge;
 use crate::formats::flags::{flag, flags};
 
 #[derive(Debug, Default, Deserialize)]

@@ -1,5 +1,7 @@
 //! Keeps the objects of the API in etcd's keys, so that a snapshot has them, and a restore brings them back.
 
+use std::collections::BTreeSet;
+
 use etcd_client::proto::{PbDeleteRequest, PbPutRequest};
 use serde::{Deserialize, Serialize};
 
@@ -7,6 +9,7 @@ use super::{
     encryption,
     objects::{NodeObject, Object, Store, uid},
 };
+use crate::inspect::recover::{Id, Place};
 use crate::practice::{
     clock::epoch_ms,
     etcd::{
@@ -20,31 +23,53 @@ pub(super) const NODES: &str = "/api/v1/nodes/";
 pub(in crate::practice) const NAMESPACE: &str = "/registry/namespaces/kube-system";
 const WITH_CA: &str = "/registry/configmaps/kube-system/extension-apiserver-authentication";
 
-/// The value of a key.
+/// The value of a Node's key. Snapshots of releases before 0.3.0 have all objects in this form.
 #[derive(Serialize, Deserialize)]
 enum Stored {
     Node(NodeObject),
     Other { path: String, object: Object },
 }
 
-impl Stored {
-    fn encode(&self) -> Vec<u8> {
-        let header = match self {
-            Self::Other { path, object } if encryption::is_secret(path) => encryption::header(&object.sealed),
-            _ => None,
-        };
-        [header.unwrap_or_default(), serde_json::to_vec(self).unwrap_or_default()].concat()
-    }
-}
+const PREFIX: &str = "/registry";
 
 /// The key for a path in the API.
 fn key_of(path: &str) -> String {
-    match path.split('/').collect::<Vec<_>>()[..] {
-        [.., "namespaces", namespace, kind, name] => format!("/registry/{kind}/{namespace}/{name}"),
-        [.., "nodes", name] => format!("/registry/minions/{name}"),
-        [.., kind, name] => format!("/registry/{kind}/{name}"),
+    let parts: Vec<_> = path.split('/').collect();
+    let group = match parts[..] {
+        [_, "apis", group, ..] if group.contains('.') && !group.ends_with(".k8s.io") => format!("{group}/"),
+        _ => String::new(),
+    };
+    match parts[..] {
+        [.., "namespaces", namespace, "services", name] => format!("{PREFIX}/services/specs/{namespace}/{name}"),
+        [.., "namespaces", namespace, "endpoints", name] => format!("{PREFIX}/services/endpoints/{namespace}/{name}"),
+        [.., "namespaces", namespace, kind, name] => format!("{PREFIX}/{group}{kind}/{namespace}/{name}"),
+        [.., "nodes", name] => format!("{PREFIX}/minions/{name}"),
+        [.., kind, name] => format!("{PREFIX}/{group}{kind}/{name}"),
         _ => path.to_owned(),
     }
+}
+
+/// The JSON of an object, as an apiserver with `--storage-media-type=application/json` stores it.
+fn encode(path: &str, object: &Object) -> Vec<u8> {
+    let mut value = object.value.clone();
+    value["apiVersion"] = match path.split('/').collect::<Vec<_>>()[..] {
+        [_, "apis", group, version, ..] => format!("{group}/{version}").into(),
+        _ => "v1".into(),
+    };
+    let plain = value.to_string().into_bytes();
+    encryption::is_secret(path).then(|| encryption::encrypt(&object.sealed, &plain)).flatten().unwrap_or(plain)
+}
+
+fn decode(key: &[u8], value: &[u8], keys_used: &BTreeSet<String>) -> Option<Stored> {
+    if let Ok(stored) = serde_json::from_slice(encryption::without_header(value)) {
+        return Some(stored);
+    }
+    let decrypted =
+        keys_used.iter().find_map(|provider| Some((provider.clone(), encryption::decrypt(provider, value)?)));
+    let (sealed, plain) = decrypted.unwrap_or_else(|| (String::new(), value.into()));
+    let value: serde_json::Value = serde_json::from_slice(&plain).ok()?;
+    let Place { list, name } = Id::of_key(str::from_utf8(key).ok()?, PREFIX)?.place(value["apiVersion"].as_str()?);
+    Some(Stored::Other { path: format!("{list}/{name}"), object: Object { value, sealed } })
 }
 
 fn put(keys: &mut store::Store, key: &str, value: Vec<u8>) {
@@ -57,12 +82,18 @@ pub(in crate::practice) fn save(world: &mut World) {
         let Some(keys) = world.etcd.clusters.get_mut(id).map(|cluster| &mut cluster.store) else { continue };
         for path in std::mem::take(&mut objects.unsaved) {
             let key = key_of(&path);
-            let stored = match path.strip_prefix(NODES) {
-                Some(name) => objects.nodes.get(name).cloned().map(Stored::Node),
-                None => objects.objects.get(&path).cloned().map(|object| Stored::Other { path, object }),
+            let stored = match (path.strip_prefix(NODES), objects.objects.get(&path)) {
+                (Some(name), _) => {
+                    objects.nodes.get(name).and_then(|node| serde_json::to_vec(&Stored::Node(node.clone())).ok())
+                }
+                (None, Some(object)) => {
+                    world.kube.keys_used.extend(Some(object.sealed.clone()).filter(|provider| !provider.is_empty()));
+                    Some(encode(&path, object))
+                }
+                (None, None) => None,
             };
             match stored {
-                Some(stored) => put(keys, &key, stored.encode()),
+                Some(stored) => put(keys, &key, stored),
                 None => drop(keys.delete(&PbDeleteRequest { key: key.into(), ..PbDeleteRequest::default() })),
             }
         }
@@ -86,7 +117,7 @@ pub(in crate::practice) fn load(world: &mut World, etcd: u64) {
     let mut objects =
         Store { version: keys.revision.unsigned_abs(), restored: Some(epoch_ms() / 1000), ..Store::default() };
     let latest = world.kube.stores.values().max_by_key(|store| store.version);
-    for stored in keys.all().filter_map(|kv| serde_json::from_slice(encryption::without_header(&kv.value)).ok()) {
+    for stored in keys.all().filter_map(|kv| decode(&kv.key, &kv.value, &world.kube.keys_used)) {
         match stored {
             Stored::Node(mut node) => {
                 node.silent_since = (!world.kube.kubelets.contains_key(&node.host)).then(|| world.clock.now());

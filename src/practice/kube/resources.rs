@@ -7,6 +7,7 @@ use super::{
     api::{Asked, Reply, parameter},
     leases,
     objects::{Store, uid},
+    plain::merge,
     readiness,
 };
 use crate::practice::world::World;
@@ -31,6 +32,12 @@ impl Request<'_> {
             let now = self.world.clock.now();
             super::controllers::reconcile(self.store(), now);
             super::kube_proxy::start_pods(self.store());
+        }
+        if parts.iter().any(|part| part.starts_with("persistentvolume")) {
+            super::volumes::reconcile(self.store());
+        }
+        if let Some(reply) = self.of_applications(parts) {
+            return reply;
         }
         match parts {
             ["api", "v1", "nodes"] if self.asked.method == "POST" => self.create_node(),
@@ -269,7 +276,7 @@ impl Request<'_> {
         Ok(Some(object.value.clone()))
     }
 
-    fn create(&mut self, kind: &str, path: &str) -> Result<Reply, Reply> {
+    pub(super) fn create(&mut self, kind: &str, path: &str) -> Result<Reply, Reply> {
         let value: Value = serde_json::from_slice(self.asked.body).map_err(|_| unrecognized(kind))?;
         let name = value["metadata"]["name"].as_str().unwrap_or_default().to_owned();
         if name.is_empty() {
@@ -284,7 +291,7 @@ impl Request<'_> {
     }
 
     /// Lists the objects of each list whose path ends with `path`.
-    fn list(&mut self, kind: &str, path: &str) -> Result<Reply, Reply> {
+    pub(super) fn list(&mut self, kind: &str, path: &str) -> Result<Reply, Reply> {
         let limit = parameter(self.asked.query, "limit").and_then(|l| l.parse().ok()).unwrap_or(usize::MAX);
         let field = parameter(self.asked.query, "fieldSelector").unwrap_or_default();
         let first = parameter(self.asked.query, "continue").unwrap_or_default();
@@ -326,7 +333,7 @@ impl Request<'_> {
         value
     }
 
-    fn object(&mut self, kind: &str, path: &str, name: &str) -> Result<Reply, Reply> {
+    pub(super) fn object(&mut self, kind: &str, path: &str, name: &str) -> Result<Reply, Reply> {
         let mut value = self.read(kind, path)?.ok_or_else(|| Reply::not_found(kind, name))?;
         match self.asked.method {
             "GET" => Ok(Reply::ok(&self.with_status(kind, value))),
@@ -341,6 +348,9 @@ impl Request<'_> {
                     value["metadata"]["generation"] =
                         (value["metadata"]["generation"].as_u64().unwrap_or(1) + 1).into();
                     self.store().outdate_agents();
+                }
+                if self.asked.is_dry_run() {
+                    return Ok(Reply::ok(&value));
                 }
                 let store = self.world.kube.stores.entry(self.etcd).or_default();
                 Ok(Reply::ok(&store.put(path, value, self.now, self.providers.first())))
@@ -455,36 +465,4 @@ fn change(value: &mut Value, kind: &str, name: &str, asked: &Asked<'_>) -> Resul
         "Operation cannot be fulfilled on {kind} \"{name}\": the object has been modified; please apply your changes to the latest version and try again"
     );
     Err(Reply::no(409, "Conflict", message))
-}
-
-/// JSON Merge Patch (RFC 7386).
-pub(super) fn merge(value: &mut Value, patch: &Value) {
-    let Some(fields) = patch.as_object() else {
-        *value = patch.clone();
-        return;
-    };
-    if !value.is_object() {
-        *value = json!({});
-    }
-    for (key, field) in fields {
-        if field.is_null() {
-            if let Some(object) = value.as_object_mut() {
-                object.remove(key);
-            }
-        } else {
-            merge(&mut value[key.as_str()], field);
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_merge_patch_is_merged_as_rfc_7386_says() {
-        let mut value = json!({ "a": { "b": 1, "c": 2 }, "l": [1, 2] });
-        merge(&mut value, &json!({ "a": { "b": null, "d": { "e": 3 } }, "l": [3] }));
-        assert_eq!(value, json!({ "a": { "c": 2, "d": { "e": 3 } }, "l": [3] }));
-    }
 }

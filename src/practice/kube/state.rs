@@ -36,6 +36,8 @@ pub struct Kube {
     pub processes: Vec<process::Process>,
     /// Objects in the API, by the ID of the etcd cluster that stores them.
     pub stores: BTreeMap<u64, objects::Store>,
+    /// The providers that have ever encrypted a Secret. With them, the simulator loads a restored etcd.
+    pub(super) keys_used: BTreeSet<String>,
     /// The hosts' own nginx for the API.
     pub containers: BTreeMap<HostName, docker::Container>,
     /// The unit of kube-proxy on each host, and the configuration file that it has read.

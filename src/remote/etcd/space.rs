@@ -33,6 +33,15 @@ fn is_compacted<T>(answer: Result<T, EtcdError>) -> Result<bool, EtcdError> {
 }
 
 impl EtcdLook {
+    /// See [`EtcdApi::snapshot`].
+    pub async fn snapshot(
+        &self,
+        seen: &Membership,
+        member: &Member,
+    ) -> Result<BoxStream<'static, Result<Vec<u8>, EtcdError>>, EtcdError> {
+        self.0.snapshot(seen, member).await
+    }
+
     /// The quota that the member on a host reports in its metrics, in bytes.
     pub async fn quota(&self, host: &HostName) -> Result<u64, String> {
         let Route { via, target } = self.0.route(host).map_err(|error| error.to_string())?;

@@ -1,21 +1,30 @@
 //! Requests to one apiserver: [`KubeLook`] reads, and [`KubeApi`] also writes.
 
-use std::{net::IpAddr, ops::Deref, path::PathBuf, time::Duration};
+use std::{
+    net::IpAddr,
+    ops::Deref,
+    path::PathBuf,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Health, KubeError, Route, read_kubeconfig};
+use super::{Health, KubeError, Route, StoredObject, read_kubeconfig};
 use crate::{
     cluster::HostName,
     remote::{
-        Reader, SecretBytes, SharedRemote,
-        tls::{HttpRequest, Method, TlsClient, TlsError},
+        Reader, SecretBytes, SharedRemote, locked,
+        tls::{HttpConnection, HttpRequest, Method, TlsClient, TlsError},
     },
 };
 
 /// Deadline for a handshake, and again for an answer.
 const DEADLINE: Duration = Duration::from_secs(8);
+
+/// The apiserver itself ends a write after 34 s.
+const WITH_WEBHOOKS: Duration = Duration::from_secs(40);
 
 const MERGE_PATCH: &str = "application/merge-patch+json";
 pub(super) const JSON: &str = "application/json";
@@ -44,6 +53,8 @@ pub struct KubeLook {
     route: Route,
     tls: TlsClient,
     bearer: Option<SecretBytes>,
+    /// The idle connections, if they are [reused](Self::reusing_connections).
+    idle: Option<Arc<Mutex<Vec<HttpConnection>>>>,
 }
 
 impl KubeLook {
@@ -56,18 +67,24 @@ impl KubeLook {
 
     /// Creates a client with credentials that were already read.
     pub fn new(remote: Reader, route: Route, tls: TlsClient, bearer: Option<SecretBytes>) -> Self {
-        Self { remote, route, tls: tls.with_deadline(DEADLINE), bearer }
+        Self { remote, route, tls: tls.with_deadline(DEADLINE), bearer, idle: None }
+    }
+
+    /// For many requests in a row: they share their connections, and have the time that admission webhooks can take.
+    #[must_use]
+    pub fn reusing_connections(&self) -> Self {
+        Self { tls: self.tls.clone().with_deadline(WITH_WEBHOOKS), idle: Some(Arc::default()), ..self.clone() }
     }
 
     /// Uses the same credential for another apiserver.
     #[must_use]
     pub fn at(&self, route: Route) -> Self {
-        Self { route, ..self.clone() }
+        Self { route, idle: None, ..self.clone() }
     }
 
     /// Uses the same apiserver with only a token, without a client certificate.
     fn with_token(&self, token: SecretBytes) -> Self {
-        Self { tls: self.tls.without_identity(), bearer: Some(token), ..self.clone() }
+        Self { tls: self.tls.without_identity(), bearer: Some(token), idle: None, ..self.clone() }
     }
 
     pub fn route(&self) -> &Route {
@@ -84,16 +101,54 @@ impl KubeLook {
         let what = format!("{method} {path}");
         let changes = method != Method::GET;
         tracing::debug!(host = %self.route.via, what, "Kubernetes request");
-        let stream = self.remote.dial(&self.route.via, self.route.target).await?;
         let path = &with_field_manager(&method, path);
         let request = HttpRequest { to: self.route.target, method, path, bearer: self.bearer.as_ref(), body };
-        match self.tls.https_send(stream, request).await {
+        match self.exchange(request).await? {
             Ok((status, bytes)) => Ok((status, SecretBytes::new(bytes.to_vec()))),
             Err(error) => {
                 let unknown = changes && matches!(error, TlsError::Closed { .. } | TlsError::Timeout { .. });
                 Err(KubeError::Tls { at: self.route.via.to_string(), what, error: Box::new(error), unknown })
             }
         }
+    }
+
+    /// The outer error is that of the way to the host.
+    async fn exchange(&self, request: HttpRequest<'_>) -> Result<Result<(u16, bytes::Bytes), TlsError>, KubeError> {
+        let dial = || self.remote.dial(&self.route.via, self.route.target);
+        let Some(idle) = &self.idle else { return Ok(self.tls.https_send(dial().await?, request).await) };
+        let open = locked(idle).pop().filter(HttpConnection::is_open);
+        let mut connection = match open {
+            Some(connection) => connection,
+            None => match self.tls.https_open(dial().await?, self.route.target).await {
+                Ok(connection) => connection,
+                Err(error) => return Ok(Err(error)),
+            },
+        };
+        let answer = self.tls.https_send_on(&mut connection, request).await;
+        locked(idle).extend(answer.is_ok().then_some(connection));
+        Ok(answer)
+    }
+
+    /// Sends a stored object, and returns the API's version of it. An error about a Secret has no message, which could quote it.
+    async fn send_stored(&self, method: Method, path: &str, object: &StoredObject) -> Result<SecretBytes, KubeError> {
+        let (media_type, body) = object.encode();
+        let mut answer = self.answer(method, path, Some((media_type, &body))).await;
+        if let Err(KubeError::Refused { message, .. }) = &mut answer
+            && object.is_secret()
+        {
+            *message = tr!("the message is hidden, because it could quote the Secret");
+        }
+        answer
+    }
+
+    /// The object that the API would create in this list. Nothing is stored.
+    pub async fn dry_run_create(&self, list: &str, object: &StoredObject) -> Result<Value, KubeError> {
+        self.read(list, &self.send_stored(Method::POST, &format!("{list}?dryRun=All"), object).await?)
+    }
+
+    /// The object that would replace the one at this path. Nothing is stored.
+    pub async fn dry_run_replace(&self, path: &str, object: &StoredObject) -> Result<Value, KubeError> {
+        self.read(path, &self.send_stored(Method::PUT, &format!("{path}?dryRun=All"), object).await?)
     }
 
     pub(super) async fn answer(&self, method: Method, path: &str, body: Body<'_>) -> Result<SecretBytes, KubeError> {
@@ -156,7 +211,7 @@ impl KubeLook {
 
     /// The HTTP status of a request without any credential, as kubelet sends for a probe.
     pub async fn anonymous_status(&self, path: &str) -> Result<u16, KubeError> {
-        let anonymous = Self { tls: self.tls.without_identity(), bearer: None, ..self.clone() };
+        let anonymous = Self { tls: self.tls.without_identity(), bearer: None, idle: None, ..self.clone() };
         Ok(anonymous.send(Method::GET, path, None).await?.0)
     }
 
@@ -193,7 +248,7 @@ impl KubeLook {
 /// outdated settings, but before Kubernetes 1.25, it stays the same when a manager changes a field that it already owns.
 fn with_field_manager(method: &Method, path: &str) -> String {
     let is_update = [Method::PATCH, Method::PUT].contains(method);
-    if is_update && matches!(path.rsplit('/').nth(1), Some("configmaps" | "secrets")) {
+    if is_update && !path.contains('?') && matches!(path.rsplit('/').nth(1), Some("configmaps" | "secrets")) {
         format!("{path}?fieldManager=banister-{}", jiff::Timestamp::now().as_microsecond())
     } else {
         path.to_owned()
@@ -227,6 +282,20 @@ impl KubeApi {
     #[must_use]
     pub fn at(&self, route: Route) -> Self {
         Self(self.0.at(route))
+    }
+
+    /// See [`KubeLook::reusing_connections`].
+    #[must_use]
+    pub fn reusing_connections(&self) -> Self {
+        Self(self.0.reusing_connections())
+    }
+
+    pub async fn create_stored(&self, list: &str, object: &StoredObject) -> Result<(), KubeError> {
+        self.send_stored(Method::POST, list, object).await.map(drop)
+    }
+
+    pub async fn replace_stored(&self, path: &str, object: &StoredObject) -> Result<(), KubeError> {
+        self.send_stored(Method::PUT, path, object).await.map(drop)
     }
 
     /// Sends any request; returns the HTTP status and the body.

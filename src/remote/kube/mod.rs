@@ -15,7 +15,9 @@ mod pages;
 mod placement;
 mod review;
 mod rollout;
+mod schema;
 mod selector;
+mod stored;
 #[cfg(test)]
 mod tests;
 
@@ -33,6 +35,7 @@ pub use pages::Listing;
 pub use placement::{HOSTNAME, Placement};
 pub use rollout::Rollout;
 pub use selector::{Labels, Selector};
+pub use stored::StoredObject;
 
 pub use super::Route;
 pub use review::Review;

@@ -39,7 +39,8 @@ impl TlsClient {
     /// any error except [`TlsError::Refused`], a change may have happened.
     pub async fn https_send(&self, stream: BoxStream, request: HttpRequest<'_>) -> Result<(u16, Bytes), TlsError> {
         let address = request.to.address;
-        let request = request.build()?;
+        let mut request = request.build()?;
+        request.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         let (mut tls, asked) = self.connect(stream, address, &[b"http/1.1"]).await?;
         // Wait for a refusal of our certificate before sending the request. Otherwise the write could fail first, and
         // the reason would be lost.
@@ -53,6 +54,46 @@ impl TlsClient {
     }
 }
 
+/// A connection for one request after the other.
+pub struct HttpConnection(http1::SendRequest<Full<Bytes>>);
+
+impl HttpConnection {
+    pub fn is_open(&self) -> bool {
+        !self.0.is_closed()
+    }
+}
+
+impl TlsClient {
+    pub async fn https_open(&self, stream: BoxStream, to: Target) -> Result<HttpConnection, TlsError> {
+        let (tls, _) = self.connect(stream, to.address, &[b"http/1.1"]).await?;
+        let (sender, connection) = http1::handshake(TokioIo::new(tls)).await.map_err(|e| failure(&e))?;
+        // It ends when the sender is dropped, and its errors reach the requests.
+        tokio::spawn(connection);
+        Ok(HttpConnection(sender))
+    }
+
+    /// Like [`Self::https_send`], on a connection that stays open.
+    pub async fn https_send_on(
+        &self,
+        connection: &mut HttpConnection,
+        request: HttpRequest<'_>,
+    ) -> Result<(u16, Bytes), TlsError> {
+        let answer = tokio::time::timeout(self.deadline, ask(&mut connection.0, request.build()?)).await;
+        answer.unwrap_or_else(|_| Err(self.late(trs!("the HTTPS request"))))
+    }
+}
+
+async fn ask(
+    sender: &mut http1::SendRequest<Full<Bytes>>,
+    request: Request<Full<Bytes>>,
+) -> Result<(u16, Bytes), TlsError> {
+    sender.ready().await.map_err(|e| failure(&e))?;
+    let response = sender.send_request(request).await.map_err(|e| failure(&e))?;
+    let status = response.status().as_u16();
+    let body = Limited::new(response.into_body(), MAX_BODY).collect().await.map_err(|e| failure(&*e))?;
+    Ok((status, body.to_bytes()))
+}
+
 impl HttpRequest<'_> {
     fn build(self) -> Result<Request<Full<Bytes>>, TlsError> {
         let bad = |what: &str| TlsError::Http {
@@ -63,7 +104,6 @@ impl HttpRequest<'_> {
             .method(self.method)
             .uri(self.path)
             .header(HOST, self.to.to_string())
-            .header(CONNECTION, "close")
             .header(ACCEPT, "application/json, */*")
             .header(USER_AGENT, concat!("banister/", env!("CARGO_PKG_VERSION")))
             .body(Full::new(content))
@@ -86,12 +126,7 @@ where
     I: hyper::rt::Read + hyper::rt::Write + Unpin,
 {
     let (mut sender, connection) = http1::handshake(io).await.map_err(|e| failure(&e))?;
-    let answer = async {
-        let response = sender.send_request(request).await.map_err(|e| failure(&e))?;
-        let status = response.status().as_u16();
-        let body = Limited::new(response.into_body(), MAX_BODY).collect().await.map_err(|e| failure(&*e))?;
-        Ok((status, body.to_bytes()))
-    };
+    let answer = ask(&mut sender, request);
     // The connection only makes progress while it is polled. It may end before the answer is complete.
     let (answer, driven) = tokio::join!(answer, connection);
     match (answer, driven) {

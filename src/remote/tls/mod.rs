@@ -17,6 +17,6 @@ pub use client::{DEADLINE, TlsClient};
 pub use credentials::{ClientIdentity, Roots};
 pub(super) use error::error_chain;
 pub use error::{TlsError, refusal};
-pub(super) use http::HttpRequest;
 pub use http::Method;
+pub(super) use http::{HttpConnection, HttpRequest};
 pub use probe::{ClientAuth, Served};

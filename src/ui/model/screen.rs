@@ -102,6 +102,8 @@ pub enum Question {
 pub enum Field {
     Search,
     Help,
+    /// Filters the objects that can be recovered.
+    Objects,
     Address,
     /// A part of an edit of the cluster file.
     Form(Form),
@@ -153,6 +155,8 @@ pub struct Model {
     pub(in crate::ui) observed: Option<(Arc<Observed>, Duration)>,
     pub(in crate::ui) since_check: SinceCheck,
     pub(in crate::ui) history: Summary,
+    /// `None` while the objects are being compared.
+    pub(in crate::ui) picks: Option<crate::ui::Picks>,
     pub(in crate::ui) notes: Vec<String>,
     pub(in crate::ui) problem: Option<String>,
     /// The pace of the command line.
@@ -252,6 +256,11 @@ impl Model {
 
     pub(in crate::ui) fn is_typing(&self, field: &Field) -> bool {
         self.field.as_ref().is_some_and(|(open, _)| open == field)
+    }
+
+    /// Whether a list that typing filters covers the page.
+    pub(in crate::ui) fn is_filtering(&self) -> bool {
+        self.is_typing(&Field::Help) || self.is_typing(&Field::Objects)
     }
 
     pub(in crate::ui) fn voters(&self) -> Option<Voters> {

@@ -168,6 +168,10 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
         page.selected = menu::add(model, &mut page.body);
         return sheet;
     }
+    if let Some((Field::Objects, typed)) = &model.field {
+        crate::ui::picker::fill(model, typed, page);
+        return sheet;
+    }
     if let Some(problem) = model.problem.as_ref()
         && model.page == Page::Main
     {

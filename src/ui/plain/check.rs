@@ -57,9 +57,9 @@ pub fn preflight(observed: &Observed, detail: Detail) -> Vec<String> {
     lines
 }
 
-/// Notes describe the cluster in general, except those that say which data a restore uses.
+/// Notes describe the cluster in general, except those that say which data a restore or a recovery uses.
 fn concerns_a_run(finding: &Finding) -> bool {
-    finding.is_prominent() || finding.code.word().starts_with("restore.")
+    finding.is_prominent() || ["restore.", "recover."].iter().any(|kind| finding.code.word().starts_with(kind))
 }
 
 fn describe_host(host: &HostObserved) -> String {

@@ -54,6 +54,7 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
             model.since_check.step_blockers = blockers;
             model.since_check.awaits_steps = false;
         }
+        Msg::Compared(picks) => model.picks = Some(picks),
         Msg::Intend(intent) => plan(model, intent),
         Msg::Planning(done, all) => model.run.planning = (done, all),
         Msg::Outline(outline) => engine::outline(model, outline),
@@ -168,7 +169,7 @@ fn follow(model: &mut Model, apply: impl FnOnce(&mut Model)) {
     apply(model);
     let has_changed = state(model) != before;
     model.since_check.has_changed |= has_changed;
-    if has_changed && model.stage == Stage::Cluster && !model.checking {
+    if has_changed && model.stage == Stage::Cluster && !model.checking && !model.is_filtering() {
         model.effects.push(Effect::Check);
     }
 }

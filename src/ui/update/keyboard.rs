@@ -55,6 +55,9 @@ pub fn key(model: &mut Model, key: &KeyEvent) {
     if answers::is_pasted(model, action) {
         return;
     }
+    if model.is_filtering() && typed.is_some() {
+        model.selected = None;
+    }
     let Some((_, text)) = &mut model.field else {
         return action.into_iter().for_each(|action| run_action(model, action));
     };
@@ -81,7 +84,7 @@ pub fn paste(model: &mut Model, text: &str) {
         *secret = secret.with(line);
     } else if model.prompt().is_some() {
         prompt::paste(model, text);
-    } else if let Some((Field::Search | Field::Address | Field::Form(_), typed)) = &mut model.field {
+    } else if let Some((Field::Search | Field::Objects | Field::Address | Field::Form(_), typed)) = &mut model.field {
         *typed = typed.chars().chain(clean::line(line).chars()).take(LONGEST).collect();
     } else {
         answers::reject_paste(model);
@@ -192,6 +195,10 @@ fn choose(model: &mut Model, item: Option<Item>) {
     match item.does {
         Does::Open(place) => model.effects.push(Effect::Open(place)),
         Does::List(list) => model.list = Some(list),
+        Does::Type(Field::Objects, typed) => {
+            (model.field, model.picks) = (Some((Field::Objects, typed)), None);
+            model.effects.push(Effect::Compare);
+        }
         Does::Type(field, proposal) => {
             model.field = model.draft.clone().filter(|(last, _)| *last == field).or(Some((field, proposal)));
         }
@@ -249,6 +256,8 @@ fn submit(model: &mut Model) {
     model.said = None;
     let wrong = match &field {
         Field::Help => return choose(model, item),
+        Field::Objects if item.as_ref().is_some_and(|item| item.does != Does::Nothing) => return choose(model, item),
+        Field::Objects => tr!("Select an object that was deleted or changed."),
         Field::Search => {
             model.search = (typed.split_whitespace().map(str::to_lowercase).collect(), None);
             return search(model, true);

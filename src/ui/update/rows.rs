@@ -3,7 +3,7 @@
 use crate::ui::{
     keys::Action,
     menu,
-    model::{Cursor, Field, Model, Page, Stage, Target, Visited},
+    model::{Cursor, Model, Page, Stage, Target, Visited},
     pages::{self, Sheet},
     panels, view,
 };
@@ -42,7 +42,7 @@ impl Move {
 pub fn select_item(model: &mut Model, at: usize) {
     model.selected = Some(at);
     model.scroll.remove(&model.page);
-    if !model.is_typing(&Field::Help) {
+    if !model.is_filtering() {
         model.focus.cursors.remove(&model.page);
     }
 }
@@ -52,7 +52,7 @@ pub fn scroll(model: &mut Model, action: Action) {
     let sheet = view::open(model);
     let room = sheet.room();
     let Some(by) = action.lines(room) else { return };
-    if model.shows_logs() && !model.is_typing(&Field::Help) {
+    if model.shows_logs() && !model.is_filtering() {
         return model.journal.move_by(by, room);
     }
     let items = menu::items(model);
@@ -60,11 +60,13 @@ pub fn scroll(model: &mut Model, action: Action) {
     let first = sheet.first(model);
     let scrolled = first.saturating_add_signed(by).min(sheet.count().saturating_sub(room));
     let is_arrow = matches!(action, Action::Up | Action::Down);
-    let has_rows = model.has_rows() && !rows.is_empty();
+    let has_rows = model.has_rows() && !model.is_filtering() && !rows.is_empty();
     let next = match (menu::selected(model, &items), sheet.cursor(model), action) {
         (Some(0), _, Action::Up) if has_rows => Move::to_row(&sheet, rows.len() - 1, first),
         (.., Action::Top) if has_rows => Move::to_row(&sheet, 0, 0),
-        (Some(at), ..) if is_arrow || model.stage == Stage::Start => {
+        (Some(at), ..)
+            if is_arrow || model.stage == Stage::Start || model.is_typing(&crate::ui::model::Field::Objects) =>
+        {
             Move::Menu(at.saturating_add_signed(by).min(items.len() - 1))
         }
         (_, Some(at), _) => match at.checked_add_signed(by.signum()).filter(|to| *to < rows.len()) {

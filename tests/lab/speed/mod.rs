@@ -10,12 +10,13 @@ mod delay;
 mod distance;
 mod encryption;
 mod ratio;
+mod recover;
 mod renew;
 mod replace;
 mod restore;
 mod upgrade;
 
-pub const BENCHMARKS: [(&str, fn()); 11] = [
+pub const BENCHMARKS: [(&str, fn()); 12] = [
     ("speed::add::three_masters_become_five", add::three_masters_become_five),
     ("speed::add::the_same_with_the_default_grace_period", add::the_same_with_the_default_grace_period),
     ("speed::ansible::a_hundred_hosts_beside_ansible", ansible::a_hundred_hosts_beside_ansible),
@@ -25,6 +26,7 @@ pub const BENCHMARKS: [(&str, fn()); 11] = [
         "speed::encryption::the_key_is_rotated_with_1000_and_10000_secrets",
         encryption::the_key_is_rotated_with_1000_and_10000_secrets,
     ),
+    ("speed::recover::a_namespace_beside_a_restore", recover::a_namespace_beside_a_restore),
     ("speed::renew::an_expired_cluster_is_renewed", renew::an_expired_cluster_is_renewed),
     ("speed::renew::a_renewal_is_undone", renew::a_renewal_is_undone),
     ("speed::replace::a_dead_master_is_replaced", replace::a_dead_master_is_replaced),

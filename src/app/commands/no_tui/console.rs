@@ -62,7 +62,9 @@ impl Console {
         for line in lines {
             self.print(match self.printing.stdout {
                 Stdout::Other | Stdout::Events(Format::Text) => Text::Output(line),
-                Stdout::Check(_) | Stdout::Events(Format::Json | Format::Markdown) => Text::Message(line),
+                Stdout::Check(_) | Stdout::Events(Format::Json | Format::Markdown | Format::Yaml) => {
+                    Text::Message(line)
+                }
             });
         }
     }
