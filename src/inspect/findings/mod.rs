@@ -7,7 +7,6 @@ mod balancers;
 mod causes;
 mod certs;
 mod clients;
-mod codes;
 mod database;
 mod effects;
 mod endpoint;
@@ -39,7 +38,6 @@ mod versions;
 mod view;
 
 pub use all::findings;
-pub use codes::Code;
 pub use endpoint::by_hand;
 pub(super) use expiry::lasting;
 pub(super) use hosts::unread;
@@ -48,3 +46,5 @@ pub use members::differing_lists;
 pub use nodes::unclear_nodes;
 pub use parity::need_blocker;
 use view::{View, names};
+
+pub use crate::cluster::Code;

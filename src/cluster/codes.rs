@@ -1,4 +1,4 @@
-//! The codes of findings.
+//! The codes of findings. They are in this module because a cluster file can name them.
 
 /// Creates [`Code`] from a table of its values and their words.
 macro_rules! codes {
