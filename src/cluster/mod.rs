@@ -1,5 +1,6 @@
 //! The cluster file, parsed and checked. [`file`] does all checks, so other modules can rely on valid values.
 
+mod acknowledgement;
 pub mod backup_name;
 mod batches;
 mod change;
@@ -17,6 +18,7 @@ mod quorum;
 mod thresholds;
 mod wanted;
 
+pub use acknowledgement::Acknowledgement;
 pub use backup_name::BackupName;
 pub use batches::{Batches, MaxUnavailable, OnHost};
 pub use change::Change;

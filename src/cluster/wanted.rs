@@ -70,6 +70,8 @@ pub struct Cluster {
     pub inventory: Option<PathBuf>,
     /// The age recipients for everything with secrets that banister saves on this machine.
     pub encrypt_to: Vec<PublicKey>,
+    /// The accepted warnings. Only reports use them, and no procedure does.
+    pub acknowledgements: Vec<super::Acknowledgement>,
     /// From the flags of `banister check`.
     pub thresholds: Thresholds,
     pub notices: Vec<Notice>,

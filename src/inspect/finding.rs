@@ -2,7 +2,7 @@
 
 use std::{iter, path::PathBuf};
 
-use super::{Code, function::ObjectFix, trace::Correction};
+use super::{Code, acknowledged::Acknowledged, function::ObjectFix, trace::Correction};
 use crate::cluster::{HostName, Thresholds};
 
 /// A certificate with fewer days left causes a warning, and is due for renewal.
@@ -70,6 +70,8 @@ pub struct Finding {
     pub pods: Box<[crate::remote::kube::Object]>,
     /// The advice without `banister repair`, if that has a plan for it in the current state of the cluster.
     pub fix_by_hand: Option<Box<str>>,
+    /// Set only in reports: see [`super::acknowledged`].
+    pub acknowledged: Option<Acknowledged>,
     /// Short description.
     pub what: String,
     /// The description without its evidence, for the list of effects under a cause. `None` if that is all of `what`.
@@ -106,6 +108,7 @@ impl Finding {
             objects: Box::default(),
             pods: Box::default(),
             fix_by_hand: None,
+            acknowledged: None,
             what,
             brief: None,
             why,
@@ -117,6 +120,7 @@ impl Finding {
     /// Whether the operator sees it without asking for all findings.
     pub fn is_prominent(&self) -> bool {
         self.severity > Severity::Info
+            || self.acknowledged.is_some()
             || matches!(self.code, Code::PodsRejected | Code::VersionUntested | Code::MasterUnfinished)
     }
 

@@ -2,6 +2,7 @@
 //! [`discover`](mod@discover) finds a cluster from one master, [`findings`](mod@findings) derives the findings, and [`show`](mod@show) and
 //! [`json`] format them.
 
+pub mod acknowledged;
 pub mod authorities;
 pub mod backup;
 pub mod balancers;

@@ -1,5 +1,6 @@
 //! The command line, as an operator types it. Hosts are simulated, or are local sockets that hang up.
 
+mod acknowledge;
 mod local_paths;
 mod masters;
 mod mistakes;

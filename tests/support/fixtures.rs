@@ -164,6 +164,7 @@ pub fn cluster() -> Cluster {
         restart_etcd: false,
         inventory: None,
         encrypt_to: Vec::new(),
+        acknowledgements: Vec::new(),
         thresholds: banister::cluster::Thresholds::USUAL,
         notices: vec![Notice { line: Some(12), text: "node01 has no comment".into() }],
     }
@@ -334,6 +335,7 @@ fn finding(code: Code, severity: Severity, on: &str, what: &str, why: &str, fix:
     let fix = fix.into();
     Finding {
         fix_by_hand: None,
+        acknowledged: None,
         corrections: Vec::new(),
         objects: Box::default(),
         pods: Box::default(),

@@ -1,5 +1,6 @@
 //! Drives the screen with messages and checks what it shows.
 
+mod acknowledged;
 mod browser;
 mod every;
 mod flow;

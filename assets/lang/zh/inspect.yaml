@@ -341,6 +341,8 @@
 "etcd is missing a member, so it tolerates fewer failures.": "etcd 少了一个成员，可容忍的故障随之减少。"
 "BLOCK": "阻断"
 "WARN ": "警告 "
+"{what} (acknowledged until {until}: {reason})": "{what}（已知悉，有效期至 {until}：{reason}）"
+"{what} (the acknowledgement expired on {until}: {reason})": "{what}（知悉记录已于 {until} 过期：{reason}）"
 "info ": "提示 "
 "    effects ": "       后果 "
 "    impact  ": "       影响 "

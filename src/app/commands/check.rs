@@ -34,22 +34,24 @@ pub async fn run(hosts: &Hosts, args: &CheckArgs, console: &Console) -> Code {
     let mut checked = session.with_blockers_of_steps(session.with_blockers_of_repair(checked).await).await;
     let now = jiff::Timestamp::now().as_second();
     checked.read_backups(&hosts.home().backups(hosts.cluster()), args.backup_ages.into(), now);
-    let Checked { cluster, observed, .. } = &checked;
+    let report = checked.for_report(now);
+    let Checked { cluster, observed, .. } = &report;
 
     match args.output {
         CheckFormat::Json => {
-            let situation = Situation { cluster, observed, history: &paths::history(cluster), time: now };
+            let history = &paths::history(cluster);
+            let situation = Situation { cluster, observed: &checked.observed, history, time: now };
             print_lines([as_json(cluster, observed, &situation.as_json()).to_string()]);
         }
         // Standard output is for the metrics.
         CheckFormat::Prometheus if args.textfile.is_none() => {}
         CheckFormat::Text | CheckFormat::Prometheus => {
-            welcome::keep_check(&checked);
-            print_lines(text(&checked, console.printing, now).lines());
+            welcome::keep_check(&report);
+            print_lines(text(&report, console.printing, now).lines());
         }
     }
     publish(&Metrics::of(cluster, observed, now), args, console)?;
-    let outcome = if has_finding(&checked, args.fail_on.into()) { Outcome::Refused } else { Outcome::Done };
+    let outcome = if has_finding(&report, args.fail_on.into()) { Outcome::Refused } else { Outcome::Done };
     Ok(outcome.code())
 }
 

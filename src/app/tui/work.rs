@@ -91,7 +91,7 @@ impl Tui<'_> {
             paths::history(&checked.cluster)
         };
         if !hosts.practice() {
-            welcome::keep_check(&checked);
+            welcome::keep_check(&checked.for_report(jiff::Timestamp::now().as_second()));
         }
         if let Some(sources) = self.live.follow(&checked, &session.reader(), self.began, &self.asker.to) {
             self.tell(Msg::Sources(sources));

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{
-    Reader, check, cross,
+    Reader, acknowledge, check, cross,
     fields::Fields,
     hosts::{self, Host},
     layout,
@@ -18,7 +18,8 @@ use crate::{
 };
 
 pub(super) const TOP: &str = "cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, \
-    packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd, inventory, encrypt_to";
+    packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd, inventory, encrypt_to, \
+    acknowledge";
 
 /// Reads the whole file. `None` if a required part is missing or invalid. A `Some` is valid only if no problem was
 /// reported.
@@ -67,6 +68,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
     cross::long_names(reader, &all, domain.as_ref());
     cross::ports(reader, ports);
     cross::paths(reader, &keys.layout(), &backup_dir);
+    let acknowledgements = acknowledge::list(&mut fields, &all);
     let notices = cross::notices(&all, &ssh, lifetime.as_ref());
 
     if masters.is_empty() {
@@ -114,6 +116,7 @@ pub(super) fn cluster(root: Value, path: &Path, reader: &Reader<'_>) -> Option<C
         restart_etcd: restart_etcd.unwrap_or_default(),
         inventory,
         encrypt_to,
+        acknowledgements,
         thresholds: Thresholds::USUAL,
         notices,
     })

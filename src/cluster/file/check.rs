@@ -22,7 +22,7 @@ pub(in crate::cluster) struct Wrong {
 
 pub(in crate::cluster) type Checked<T> = Result<T, Wrong>;
 
-fn wrong<T>(why: impl Into<String>, fix: impl Into<String>) -> Checked<T> {
+pub(super) fn wrong<T>(why: impl Into<String>, fix: impl Into<String>) -> Checked<T> {
     Err(Wrong { why: why.into(), fix: fix.into() })
 }
 

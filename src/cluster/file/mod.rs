@@ -3,6 +3,7 @@
 //! The modules in order: `load` (the text), `tree` (YAML with line numbers), `fields` (known keys, types), `check` (single
 //! values), `build` (the schema), `cross` (duplicates and contradictions). Only a syntax error stops the checks early.
 
+mod acknowledge;
 mod build;
 pub(super) mod check;
 mod cross;

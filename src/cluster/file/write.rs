@@ -1,7 +1,7 @@
 //! Writes the cluster file of a discovered cluster: only what banister cannot discover again.
 
 use crate::{
-    cluster::{Cluster, Node, Role, SshSettings},
+    cluster::{Acknowledgement, Cluster, Node, Role, SshSettings},
     pki::recipient::PublicKey,
 };
 
@@ -21,8 +21,10 @@ pub fn write(cluster: &Cluster) -> String {
     };
     let etcd = list("etcd", &cluster.etcd_hosts.all().cloned().collect::<Vec<_>>());
     let workers = list("workers", &cluster.workers);
+    let entries: String = cluster.acknowledgements.iter().map(acknowledgement).collect();
+    let acknowledge = if entries.is_empty() { entries } else { format!("acknowledge:\n{entries}") };
     format!(
-        "cluster: {}\n{}{}{}{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}",
+        "cluster: {}\n{}{}{}{}{}# All masters that you want. `banister apply` adds those that the cluster does not have yet.\nmasters:\n{masters}{etcd}{workers}{acknowledge}",
         cluster.name,
         domain.unwrap_or_default(),
         ssh.unwrap_or_default(),
@@ -36,6 +38,11 @@ fn host(node: &Node) -> String {
     let ssh = ssh(&node.ssh).map_or_else(String::new, |ssh| format!(", ssh: {ssh}"));
     let remove = if node.role == Role::Removed { ", remove: true" } else { "" };
     format!("  - {{ name: {}, address: \"{}\"{ssh}{remove} }}\n", node.name.plain(), node.address)
+}
+
+fn acknowledgement(Acknowledgement { code, host, reason, until }: &Acknowledgement) -> String {
+    let host = host.as_ref().map_or_else(String::new, |host| format!(", host: {host}"));
+    format!("  - {{ code: {}{host}, reason: '{}', until: {until} }}\n", code.word(), reason.replace('\'', "''"))
 }
 
 /// The settings that `banister check ADDRESS` can find. All others are in the user's SSH configuration.

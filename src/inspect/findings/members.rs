@@ -112,6 +112,7 @@ pub(super) fn check_order(view: &View<'_>, observed: &Observed) {
 pub fn differing_lists(etcd: &Membership) -> Vec<Finding> {
     let finding = |d: &Differing| Finding {
         fix_by_hand: None,
+        acknowledged: None,
         corrections: Vec::new(),
         objects: Box::default(),
         pods: Box::default(),

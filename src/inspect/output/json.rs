@@ -8,6 +8,7 @@ use crate::{
     cluster::{Cluster, HostName, Role, Voters, quorum},
     inspect::{
         CertOnDisk, Component, Database, Finding, HostObserved, NodeSeen, Observed, Ready, Severity,
+        acknowledged::{self, Acknowledged},
         function::{Proof, Test},
     },
     remote::{clean, etcd::Membership},
@@ -26,7 +27,7 @@ pub fn as_json(cluster: &Cluster, observed: &Observed, actions: &[Value]) -> Val
         "etcd": observed.etcd.as_ref().ok().map(EtcdJson::of),
         "databases": observed.databases().iter().map(database).collect::<Vec<_>>(),
         "hosts": observed.hosts.iter().map(|seen| host(cluster, observed, seen)).collect::<Vec<_>>(),
-        "findings": FindingJson::all(&observed.findings),
+        "findings": observed.findings.iter().map(|one| finding(cluster, one)).collect::<Vec<_>>(),
         "proof": proof(&observed.proof),
         "actions": actions,
         "backup": observed.backup.as_ref().map(backup),
@@ -41,6 +42,16 @@ pub fn cleaned(value: Value) -> Value {
         Value::Object(entries) => entries.into_iter().map(|(key, value)| (key, cleaned(value))).collect(),
         other => other,
     }
+}
+
+pub(super) fn finding(cluster: &Cluster, finding: &Finding) -> Value {
+    let mut value = json!(FindingJson::of(finding));
+    if let Some(entry) = acknowledged::entry_of(cluster, finding) {
+        let is_expired = finding.acknowledged == Some(Acknowledged::Expired);
+        value["acknowledged"] =
+            json!({ "reason": entry.reason, "until": entry.until.to_string(), "expired": is_expired });
+    }
+    value
 }
 
 fn proof(proof: &Proof) -> Value {

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, HostName, Role},
-    inspect::{Finding, HostObserved, Observed, Severity},
+    inspect::{Finding, HostObserved, Observed, Severity, acknowledged},
     remote::{clean, etcd::Membership},
 };
 
@@ -29,6 +29,8 @@ const TIME: Gauge = gauge("check_timestamp_seconds", "Time of the check.");
 const BACKUP: Gauge = gauge("backup_timestamp_seconds", "Time of the newest verified backup on this machine.");
 const FINDINGS: Gauge = gauge("findings", "Number of findings.");
 const FINDING: Gauge = gauge("finding", "A finding that exists now.");
+const ACKNOWLEDGED: Gauge =
+    gauge("acknowledgement_expiry_timestamp_seconds", "Time from which an acknowledged warning counts again.");
 const HOST_READABLE: Gauge = gauge("host_readable", "Whether the host could be read.");
 const CERT_READABLE: Gauge = gauge("certificate_readable", "Whether the file could be read.");
 const DAYS_LEFT: Gauge = gauge("certificate_days_left", "Whole days until it expires; negative after that.");
@@ -56,7 +58,7 @@ impl<'a> Metrics<'a> {
         let mut staying = observed.hosts.iter().filter(|host| host.role != Role::Removed);
         let is_complete = observed.etcd.is_ok() && staying.all(is_readable) && cluster.unresolved.is_empty();
         let mut metrics = Self::new(&cluster.name, now, is_complete);
-        metrics.add_findings(&observed.findings);
+        metrics.add_findings(cluster, &observed.findings);
         if let Some(backup) = &observed.backup {
             metrics.set(BACKUP, &[], backup.summary.taken.as_second());
         }
@@ -82,18 +84,18 @@ impl<'a> Metrics<'a> {
         metrics
     }
 
-    fn add_findings(&mut self, findings: &[Finding]) {
+    fn add_findings(&mut self, cluster: &Cluster, findings: &[Finding]) {
         for severity in [Severity::Block, Severity::Warn, Severity::Info] {
             let count = findings.iter().filter(|finding| finding.severity == severity).count();
             self.set(FINDINGS, &[label("severity", severity_word(severity))], count);
         }
         for finding in findings {
-            let labels = [
-                label("code", finding.code.word()),
-                label("severity", severity_word(finding.severity)),
-                label("host", finding.host.as_ref().map_or("", HostName::as_str)),
-            ];
-            self.set(FINDING, &labels, true);
+            let code = label("code", finding.code.word());
+            let host = label("host", finding.host.as_ref().map_or("", HostName::as_str));
+            self.set(FINDING, &[code.clone(), label("severity", severity_word(finding.severity)), host.clone()], true);
+            if let Some(entry) = acknowledged::entry_of(cluster, finding) {
+                self.set(ACKNOWLEDGED, &[code, host], entry.expiry());
+            }
         }
     }
 

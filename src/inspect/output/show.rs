@@ -60,7 +60,10 @@ fn findings(all: &[Finding], width: usize, detail: Detail) -> Vec<String> {
     let of = |severity| all.iter().filter(move |f| f.severity == severity && f.code != Code::CertFirst);
     // Without this note, the absence of a finding would suggest that the data is the same.
     let skipped = of(Severity::Info).filter(|f| is_blocked && f.code == Code::EtcdHashesUnknown);
-    let headlines: Vec<_> = of(lesser).chain(skipped).map(|finding| headline(finding, width)).collect();
+    let acknowledged =
+        of(Severity::Info).filter(|f| is_blocked && f.code != Code::EtcdHashesUnknown && f.acknowledged.is_some());
+    let headlines: Vec<_> =
+        of(lesser).chain(skipped).chain(acknowledged).map(|finding| headline(finding, width)).collect();
     of(urgent).map(|finding| in_full(finding, width)).chain([headlines.join("\n")]).collect()
 }
 

@@ -21,7 +21,7 @@ pub struct SinceCheck {
 impl Model {
     /// All findings, the worst first. There are none while a drill hides them.
     pub(in crate::ui) fn findings(&self) -> impl Iterator<Item = &Finding> {
-        let checked = self.observed.iter().flat_map(|(observed, _)| &observed.findings);
+        let checked = self.observed.iter().flat_map(|_| &self.reported);
         self.since_check.step_blockers.iter().chain(checked).filter(|_| !self.holds_back())
     }
 

@@ -151,6 +151,8 @@ pub struct Model {
     pub(in crate::ui) hosts: BTreeMap<HostName, ConnectState>,
     pub(in crate::ui) checking: bool,
     pub(in crate::ui) observed: Option<(Arc<Observed>, Duration)>,
+    /// The findings of `observed`, with the acknowledgements of the cluster file.
+    pub(in crate::ui) reported: Vec<crate::inspect::Finding>,
     pub(in crate::ui) since_check: SinceCheck,
     pub(in crate::ui) history: Summary,
     pub(in crate::ui) notes: Vec<String>,

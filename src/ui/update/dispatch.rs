@@ -208,6 +208,7 @@ fn checked(model: &mut Model, observed: Arc<Observed>) {
         observed.hosts.iter().filter(|h| matches!(h.role, Role::Existing | Role::New)).cloned().collect(),
         now,
     );
+    model.reported = crate::inspect::acknowledged::apply(&model.cluster, &observed.findings, model.now.epoch);
     model.observed = Some((observed, now));
     certificates::refresh_others(model);
     model.since_check.has_changed = false;
