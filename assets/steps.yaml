@@ -310,6 +310,56 @@ backup.outdated:
         why: >-
           只有轮换才会更换密钥，因此一年前的副本中的密钥通常仍然有效。
 
+backup.upload:
+  permanent: true
+  expected_seconds: 10
+  en:
+    title: "Upload the backup"
+    what: >-
+      Runs the command of `--upload` on this machine, with the path of the new backup in an environment variable.
+      Records whether the command succeeded.
+    why: >-
+      A backup that exists only on this machine is lost with it. If the upload fails, no older backup is deleted.
+    runbook: >-
+      The runbook has no such step.
+    verify: The upload command has exited with code 0.
+    undo:
+      short: "none: banister cannot delete the uploaded copy"
+      until: "not possible"
+      cost: the uploaded copy is kept
+  zh:
+    title: "上传备份"
+    what: >-
+      在本机执行 `--upload` 指定的命令，并通过环境变量传入新备份的路径。记录该命令是否成功。
+    why: >-
+      只存在于本机的备份会随本机一起丢失。上传失败时不会删除任何旧备份。
+    runbook: >-
+      手册中没有这一步。
+    verify: 上传命令的退出码为 0。
+    undo:
+      short: "无：banister 无法删除已上传的副本"
+      until: "无法回滚"
+      cost: "已上传的副本会保留"
+  questions:
+    upload-why:
+      answer: fixed
+      en:
+        ask: Why should a backup also be stored off-site?
+        choices:
+          - This machine can be lost as well
+          - A restore cannot read local files
+          - etcd compacts a local backup
+        why: >-
+          An outage that destroys the masters can also destroy the jump host.
+      zh:
+        ask: 为什么还要在异地保存备份？
+        choices:
+          - 本机也可能一起丢失
+          - 恢复时无法读取本机的文件
+          - etcd 会压缩本机备份
+        why: >-
+          导致 master 损毁的故障也可能损毁跳板机。
+
 backup.prune:
   permanent: true
   expected_seconds: 1

@@ -27,6 +27,7 @@ pub mod kubeadm;
 pub mod kubelet_cert;
 pub mod local;
 pub mod lock;
+pub mod offsite;
 pub mod peer_urls;
 pub mod probation;
 pub mod proof;

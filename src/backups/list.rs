@@ -18,12 +18,22 @@ use super::{
 };
 use crate::pki::hex;
 
+/// The result of a backup's upload command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Upload {
+    /// It is also false while the command runs, so that an interrupted upload counts as failed.
+    pub succeeded: bool,
+    pub at: jiff::Timestamp,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listed {
     pub path: PathBuf,
     pub summary: Summary,
     /// From the summary. If that has none, the search for backups reads it from the snapshot.
     pub history: History,
+    /// `None` if it was taken without an upload command.
+    pub upload: Option<Upload>,
     sha256: Option<String>,
 }
 
@@ -31,7 +41,7 @@ impl Listed {
     /// `sha256` is the checksum of the whole file.
     pub fn new(path: PathBuf, summary: Summary, sha256: Option<String>) -> Self {
         let history = summary.lineage.as_ref().map(|lineage| lineage.history.clone()).unwrap_or_default();
-        Self { path, summary, history, sha256 }
+        Self { path, summary, history, upload: None, sha256 }
     }
 
     pub fn point(&self) -> Point {
@@ -70,6 +80,8 @@ pub(super) struct Record {
     /// The checksum of an encrypted file, which shows damage without the key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sha256: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upload: Option<Upload>,
     pub summary: Summary,
 }
 
@@ -91,7 +103,7 @@ fn read(file: &Path) -> Option<Listed> {
         path.file_name() == file.file_stem() && path.metadata().is_ok_and(|found| found.len() == content.size)
     };
     let path = [beside, content.path].into_iter().find(is_whole)?;
-    (format == FORMAT).then(|| Listed::new(path, content.summary, content.sha256))
+    (format == FORMAT).then(|| Listed { upload: content.upload, ..Listed::new(path, content.summary, content.sha256) })
 }
 
 fn records_of(backup: &Path, dir: &Path) -> [PathBuf; 2] {
@@ -116,6 +128,14 @@ impl Record {
         };
         records_of(&self.path, dir).iter().try_for_each(|path| write(path).map_err(unwritable(path)))
     }
+}
+
+/// Stores the result of an upload in the records of a backup that [`list`] has found in `dir`.
+pub fn record_upload(backup: &Path, dir: &Path, succeeded: bool) -> Result<(), BackupError> {
+    let [file, _] = records_of(backup, dir);
+    let read = || -> io::Result<Versioned<Record>> { Ok(serde_json::from_slice(&fs::read(&file)?)?) };
+    let record = read().map_err(unwritable(&file))?.content;
+    Record { upload: Some(Upload { succeeded, at: jiff::Timestamp::now() }), ..record }.write(dir)
 }
 
 /// Deletes a backup that [`list`] has found in `dir`, and then its records.

@@ -15,7 +15,7 @@ mod write;
 pub use error::{BackupError, Problem};
 pub use history::{History, KubeSystem, Lineage, Point, Suspicion};
 pub use lineage::Live;
-pub use list::{Listed, list, remove};
+pub use list::{Listed, Upload, list, record_upload, remove};
 pub use manifest::{Blob, Certificate, Contents, Entry, Kind, Manifest, Master, Summary};
 pub use private::{Note, PrivateFile, is_encrypted, is_snapshot, name_for};
 pub use read::{Backup, LARGEST_PART, is_backup, open_snapshot};

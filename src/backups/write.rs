@@ -62,7 +62,7 @@ impl Draft {
         // A record without its backup is ignored, but a backup without its record would never be deleted.
         let size = file.as_file().metadata().map_err(&failed)?.len();
         let sha256 = is_encrypted.then(|| sha256_of(file.path())).transpose().map_err(&failed)?;
-        Record { path: path.clone(), size, sha256, summary: backup.summary }.write(dir)?;
+        Record { path: path.clone(), size, sha256, upload: None, summary: backup.summary }.write(dir)?;
         file.persist(&path).map_err(|error| failed(error.error))?;
         create_dir_of(&path).and_then(File::open).and_then(|dir| dir.sync_all()).map_err(&failed)
     }

@@ -286,6 +286,7 @@ codes! {
     BackupNone = "backup.none",
     BackupOld = "backup.old",
     BackupOutdated = "backup.outdated",
+    BackupUploadFailed = "backup.upload-failed",
     BackupHistory = "backup.history",
 }
 

@@ -101,6 +101,7 @@ impl Checked {
         observed.backup = own.or(all.first()).cloned();
         observed.findings.retain(|finding| !finding.code.is_of_backup());
         observed.findings.extend(found);
+        observed.findings.extend(observed.backup.as_ref().and_then(failed_upload));
         observed.findings.sort_by_key(|finding| Reverse(finding.severity));
     }
 }
@@ -148,7 +149,10 @@ fn predates_history(earlier: &Listed, limits: Limits, now: i64) -> Finding {
 impl Code {
     /// Such a finding is about this machine. It matters to no procedure.
     pub fn is_of_backup(self) -> bool {
-        matches!(self, Self::BackupNone | Self::BackupOld | Self::BackupOutdated | Self::BackupHistory)
+        matches!(
+            self,
+            Self::BackupNone | Self::BackupOld | Self::BackupOutdated | Self::BackupUploadFailed | Self::BackupHistory
+        )
     }
 }
 
@@ -165,6 +169,17 @@ fn missing(limits: Limits) -> Finding {
         trs!("this machine has no backup of the cluster"),
         trs!("If all masters are lost, the etcd data and the keys can only be recovered from a backup."),
     )
+}
+
+fn failed_upload(backup: &Listed) -> Option<Finding> {
+    backup.upload.filter(|upload| !upload.succeeded)?;
+    let finding = Finding::block(
+        None,
+        trs!("the upload of the newest backup failed or has not finished"),
+        trs!("If this machine is lost, that backup is lost with it."),
+        trs!("Fix the error that the backup job has printed, then run the job again."),
+    );
+    Some(Finding { code: Code::BackupUploadFailed, severity: Severity::Warn, ..finding })
 }
 
 fn too_old(backup: &Listed, limits: Limits, now: i64) -> Option<Finding> {

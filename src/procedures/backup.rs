@@ -1,6 +1,6 @@
 //! Saves all that a restore needs in one file on this machine. It changes nothing in the cluster.
 
-use std::{num::NonZeroUsize, path::PathBuf};
+use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use futures::future::BoxFuture;
 
@@ -10,6 +10,7 @@ use super::{
     offer::{Next, Offer, Situation, Verdict},
 };
 use crate::{
+    actions::offsite::UploadCommand,
     backups::PublicKey,
     cluster::{BackupName, Cluster, HostName, Node},
     engine::{About, Phase},
@@ -19,6 +20,7 @@ use crate::{
         backup::{
             clean, prune, save,
             series::{Keep, NewBackup},
+            upload,
         },
     },
 };
@@ -34,6 +36,8 @@ pub struct BackUp {
     pub accept_new_history: bool,
     /// If it is empty, the recipients of the cluster file apply.
     pub encrypt_to: Vec<PublicKey>,
+    /// The command that uploads the backup, and its time limit.
+    pub upload: Option<(UploadCommand, Duration)>,
 }
 
 impl BackUp {
@@ -76,7 +80,9 @@ impl BackUp {
             others.iter().any(|finding| finding.severity == Severity::Block) || !now.cluster.masters.add.is_empty();
         match own.first().filter(|_| !is_busy).map(|finding| finding.code) {
             Some(Code::BackupNone) => Verdict::Recommended { note: tr!("no backup on this machine"), next },
-            Some(Code::BackupHistory) | None => Verdict::Possible { note: tr!("saves a backup on this machine"), next },
+            Some(Code::BackupHistory | Code::BackupUploadFailed) | None => {
+                Verdict::Possible { note: tr!("saves a backup on this machine"), next }
+            }
             Some(_) => Verdict::Recommended { note: tr!("the last backup is too old"), next },
         }
     }
@@ -103,7 +109,11 @@ impl Procedure for BackUp {
     fn steps(&self, cx: &Ctx, steps: &mut Steps) {
         let save = self.save(cx);
         let new = save.new.clone();
-        steps.phase(Phase::BACKUP).on_cluster(clean::Clean).on_cluster(save).on_cluster(prune::Prune::after(new));
+        steps.phase(Phase::BACKUP).on_cluster(clean::Clean).on_cluster(save);
+        if let Some((command, limit)) = self.upload.clone() {
+            steps.on_cluster(upload::Upload { command, limit, path: new.path.clone() });
+        }
+        steps.on_cluster(prune::Prune::after(new));
     }
 
     /// A cluster with a problem needs its backup most. Only what keeps etcd from responding blocks it.
@@ -117,7 +127,7 @@ impl Procedure for BackUp {
     }
 
     fn result_steps(&self) -> &'static [About] {
-        &[save::ABOUT]
+        &[save::ABOUT, upload::ABOUT]
     }
 
     fn offer(&self, now: &Situation) -> Offer {
@@ -134,6 +144,9 @@ impl Procedure for BackUp {
     }
 
     fn afterwards(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> Vec<String> {
+        if self.upload.is_some() {
+            return Vec::new();
+        }
         vec![tr!("Copy the backup off-site, and schedule a daily `banister backup` with cron.")]
     }
 }

@@ -44,6 +44,7 @@ const KINDS: &[Kind] = &[
     kept(&backup::save::ABOUT),
     kept(&backup::snapshot::ABOUT),
     kept(&backup::trial::ABOUT),
+    kept(&backup::upload::ABOUT),
     reversed(&balancers::leave::ABOUT, Phase::WORKERS),
     reversed(&balancers::lists::ABOUT, Phase::WORKERS),
     reversed(&balancers::lists::EARLY, Phase::ETCD),

@@ -10,3 +10,4 @@ mod settings;
 mod shell;
 mod unreachable;
 mod unwritable;
+mod upload;

@@ -4,7 +4,7 @@ use std::{io::IsTerminal, num::NonZeroUsize, path::PathBuf};
 
 use clap::Args;
 
-use super::{NoTui, local_path::LocalPath, pace::PaceArgs};
+use super::{NoTui, local_path::LocalPath, pace::PaceArgs, unattended::UnattendedArgs};
 use crate::{backups::PublicKey, engine::Risk, inspect::backup::Limits, procedures::BackUp};
 
 #[derive(Debug, Args)]
@@ -25,6 +25,8 @@ pub struct BackupArgs {
     /// Encrypt the backup with this age public key; can be repeated
     #[arg(long, value_name = "KEY")]
     pub encrypt_to: Vec<String>,
+    #[command(flatten)]
+    pub unattended: UnattendedArgs,
     /// Test an existing backup instead of taking one; name the cluster to include a trial restore
     #[arg(long, value_name = "BACKUP", conflicts_with_all = ["to", "keep", "encrypt_to", "accept_new_history", "dry_run"])]
     pub verify: Option<PathBuf>,
@@ -57,6 +59,7 @@ impl BackupArgs {
             to,
             keep: self.keep,
             uses_remembered_keep: true,
+            upload: self.unattended.upload()?,
             accept_new_history: self.accept_new_history,
             encrypt_to: PublicKey::parse_all(&self.encrypt_to).map_err(|why| format!("--encrypt-to: {why}"))?,
         })

@@ -94,6 +94,10 @@ pub(super) fn of(command: &str, group: Option<&str>) -> String {
                 trs!("Take a backup from cron, and keep the latest 14"),
                 "backup prod --to /srv/backups --keep 14 --quiet",
             ),
+            example(
+                trs!("Copy the backup off-site"),
+                r#"backup prod --upload 'rclone copy "$BANISTER_BACKUP" s3:k8s'"#,
+            ),
             example(trs!("Test that a backup can be restored"), "backup prod --verify backup.tar"),
         ],
         "report" => vec![example(trs!("Save the report as Markdown"), "report prod > report.md")],

@@ -10,7 +10,18 @@ pub struct Line(pub(super) Vec<String>);
 
 impl Line {
     pub fn typed() -> Self {
-        Self(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect())
+        let mut words: Vec<_> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+        // An upload command can contain credentials, and errors also appear in JSON.
+        let mut follows_upload = false;
+        for word in &mut words {
+            if follows_upload {
+                *word = "COMMAND".into();
+            } else if word.starts_with("--upload=") {
+                *word = "--upload=COMMAND".into();
+            }
+            follows_upload = *word == "--upload";
+        }
+        Self(words)
     }
 
     /// Replaces the first occurrence of a word, if there is one.

@@ -18,6 +18,7 @@ mod repair;
 mod restore;
 mod shared;
 mod thresholds;
+mod unattended;
 mod upkeep;
 pub mod usage;
 

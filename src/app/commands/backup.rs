@@ -32,6 +32,9 @@ pub async fn simulate(scenario: &Scenario, args: &BackupArgs, theme: Theme, cons
             console.bad_input(trs!("a backup of a simulated cluster must not be stored with real backups; omit --to"))
         );
     }
+    if args.unattended.upload.is_some() {
+        return Err(console.bad_input(trs!("a backup of a simulated cluster must not be uploaded; omit --upload")));
+    }
     let practice = practice::build(scenario, Options::default()).map_err(|why| console.bad_input(why))?;
     run(&Hosts::Practice(practice), args, theme, console).await
 }

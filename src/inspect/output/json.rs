@@ -62,8 +62,13 @@ fn proof(proof: &Proof) -> Value {
     })
 }
 
-fn backup(Listed { path, summary, .. }: &Listed) -> Value {
-    json!({ "file": path.to_string_lossy(), "taken": format!("{:.0}", summary.taken), "revision": summary.revision })
+pub(super) fn backup(Listed { path, summary, upload, .. }: &Listed) -> Value {
+    let taken = format!("{:.0}", summary.taken);
+    let mut value = json!({ "file": path.to_string_lossy(), "taken": taken, "revision": summary.revision });
+    if let Some(upload) = upload {
+        value["uploaded"] = upload.succeeded.into();
+    }
+    value
 }
 
 fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {

@@ -10,3 +10,4 @@ pub mod save;
 pub mod series;
 pub mod snapshot;
 pub mod trial;
+pub mod upload;

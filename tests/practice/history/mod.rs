@@ -4,3 +4,4 @@ mod choice;
 mod cron;
 mod retention;
 pub mod undo;
+mod upload;

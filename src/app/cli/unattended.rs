@@ -1,0 +1,32 @@
+//! The flags of `banister backup` for a scheduled job.
+
+use std::time::Duration;
+
+use clap::Args;
+
+use crate::actions::offsite::UploadCommand;
+
+#[derive(Debug, Args)]
+pub struct UnattendedArgs {
+    /// Shell command that uploads the new backup; it gets the path in an environment variable, as in the example
+    #[arg(long, value_name = "COMMAND", conflicts_with = "verify")]
+    pub upload: Option<UploadCommand>,
+    /// Stop the upload command after this time
+    #[arg(long, value_name = "TIME", default_value = "30m", value_parser = duration, requires = "upload")]
+    upload_timeout: Duration,
+}
+
+impl UnattendedArgs {
+    pub(super) fn upload(&self) -> Result<Option<(UploadCommand, Duration)>, String> {
+        if self.upload.as_ref().is_some_and(UploadCommand::is_blank) {
+            return Err(tr!("--upload is empty; give a command, or omit the flag"));
+        }
+        Ok(self.upload.clone().map(|command| (command, self.upload_timeout)))
+    }
+}
+
+fn duration(text: &str) -> Result<Duration, String> {
+    let read = |(unit, seconds): (char, u64)| Some(u64::from(text.strip_suffix(unit)?.parse::<u32>().ok()?) * seconds);
+    let seconds = [('s', 1), ('m', 60), ('h', 3600)].into_iter().find_map(read);
+    seconds.map(Duration::from_secs).ok_or_else(|| tr!("write seconds, minutes or hours, such as 90s, 30m or 2h"))
+}
