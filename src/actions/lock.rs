@@ -63,11 +63,7 @@ impl Claim {
 
     /// The lock that the host has now.
     async fn read(&self) -> Result<Option<Lock>, ActionError> {
-        let reader = Reader::new(self.remote.clone());
-        let Some(text) = reader.on(&self.host).text(Path::new(PATH)).await? else { return Ok(None) };
-        // The lease counts from the boot of the host.
-        let uptime = reader.on(&self.host).text(Path::new("/proc/uptime")).await?.unwrap_or_default();
-        Ok(Some(parse(&format!("{text}\nnow={}", uptime.split('.').next().unwrap_or_default()))))
+        read(&Reader::new(self.remote.clone()), &self.host).await
     }
 
     async fn acquire(&self, over: Option<Over>) -> Result<Option<Lock>, RemoteError> {
@@ -78,6 +74,19 @@ impl Claim {
             other => other,
         }
     }
+}
+
+async fn read(reader: &Reader, host: &HostName) -> Result<Option<Lock>, ActionError> {
+    let Some(text) = reader.on(host).text(Path::new(PATH)).await? else { return Ok(None) };
+    // The lease counts from the boot of the host.
+    let uptime = reader.on(host).text(Path::new("/proc/uptime")).await?.unwrap_or_default();
+    Ok(Some(parse(&format!("{text}\nnow={}", uptime.split('.').next().unwrap_or_default()))))
+}
+
+/// The lock of a run that is still working, on any of these hosts. It only reads, and ignores unreachable hosts.
+pub async fn active(reader: &Reader, hosts: &[HostName]) -> Option<Lock> {
+    let locks = futures::future::join_all(hosts.iter().map(|host| read(reader, host))).await;
+    locks.into_iter().flatten().flatten().find(|lock| !lock.stale() && !is_dead(&lock.holder))
 }
 
 /// Last confirmed state of a lock. Its age is measured with two clocks, because one of them stops while a laptop

@@ -8,6 +8,7 @@ mod edit;
 mod exit;
 mod host_names;
 mod inventory;
+mod lock_wait;
 mod mistakes;
 mod options;
 mod output;

@@ -40,6 +40,7 @@ mod kubernetes;
 mod layouts;
 mod links;
 mod lock;
+mod lock_wait;
 mod matrix;
 mod memory;
 mod moved;

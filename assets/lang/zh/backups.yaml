@@ -73,6 +73,8 @@
 "--upload is empty; give a command, or omit the flag": "--upload 为空；指定命令，或去掉该参数"
 "write seconds, minutes or hours, such as 90s, 30m or 2h": "填写秒、分钟或小时，例如 90s、30m 或 2h"
 "Copy the backup off-site": "将备份复制到异地"
+"waiting for the cluster lock, which is held by {lock}": "正在等待集群锁，持有者：{lock}"
+"another run still holds the cluster lock: {lock}; nothing was changed. Run again later, or increase --lock-timeout": "其他任务仍持有集群锁：{lock}；未做任何更改。稍后重试，或增大 --lock-timeout"
 "a backup of a simulated cluster must not be uploaded; omit --upload": "模拟集群的备份不能上传；去掉 --upload"
 "Restoring it would lose all changes made since then.": "用它恢复会丢失之后的所有变更。"
 "{file} was renewed after the newest backup": "{file} 在最新的备份之后已续期"

@@ -104,6 +104,7 @@
 "Encrypt the backup with this age public key; can be repeated": "用此 age 公钥加密备份；可多次指定"
 "Shell command that uploads the new backup; it gets the path in an environment variable, as in the example": "用于上传新备份的 shell 命令；路径通过环境变量传入，见示例"
 "Stop the upload command after this time": "超过此时间后停止上传命令"
+"Wait this long for another run to release the cluster lock (with --no-tui)": "等待其他任务释放集群锁的最长时间（配合 --no-tui）"
 "Warn if the latest backup is older than AGE or there is none. By default, warn only if it is older than 24h": "最新备份超过 AGE 或没有备份时发出警告。默认仅在最新备份超过 24h 时警告"
 "Like --backup-warn, but report a blocker. By default, do so only if the latest backup is older than 7d": "与 --backup-warn 相同，但报告为阻断项。默认仅在最新备份超过 7d 时报告"
 "Read hosts and SSH settings from an Ansible inventory file or directory": "从 Ansible 主机清单（文件或目录）读取主机和 SSH 设置"

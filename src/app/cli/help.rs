@@ -49,7 +49,7 @@ fn heading(arg: &Arg) -> Option<&'static str> {
     Some(match arg.get_long()? {
         _ if arg.is_global_set() => trs!("Global options"),
         "step" | "pace" | "record" | "two-person-approval" | "quiz" => trs!("Terminal UI"),
-        "no-tui" | "auto-approve" | "on-failure" | "take-over-lock" | "powered-off" | "evict" => {
+        "no-tui" | "auto-approve" | "on-failure" | "take-over-lock" | "lock-timeout" | "powered-off" | "evict" => {
             trs!("Non-interactive runs")
         }
         "output" | "quiet" | "verbose" | "wide" | "textfile" => trs!("Output options"),

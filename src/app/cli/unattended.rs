@@ -14,6 +14,9 @@ pub struct UnattendedArgs {
     /// Stop the upload command after this time
     #[arg(long, value_name = "TIME", default_value = "30m", value_parser = duration, requires = "upload")]
     upload_timeout: Duration,
+    /// Wait this long for another run to release the cluster lock (with --no-tui)
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = duration)]
+    pub lock_timeout: Duration,
 }
 
 impl UnattendedArgs {

@@ -1,6 +1,10 @@
 //! `banister backup`.
 
-use super::{dispatch::run_steps, no_tui::Console, verify_backup};
+use super::{
+    dispatch::run_steps,
+    no_tui::{Console, run_when_unlocked},
+    verify_backup,
+};
 use crate::{
     app::{
         cli::{BackupArgs, OnFailure},
@@ -18,6 +22,10 @@ pub async fn run(hosts: &Hosts, args: &BackupArgs, theme: Theme, console: &Conso
     }
     let task = Task::whole(args.procedure().map_err(|why| console.bad_input(why))?);
     let flags = args.no_tui().flags(OnFailure::Undo, args.take_over_lock);
+    if let Some(flags) = flags.filter(|flags| !flags.is_dry_run) {
+        let running = run_when_unlocked(hosts, &task, flags, args.unattended.lock_timeout, console);
+        return Ok(console.end(Box::pin(running).await));
+    }
     run_steps(hosts, task, flags, args.pace.extras(theme), console).await
 }
 

@@ -33,29 +33,42 @@ const PROGRESS_LINES: usize = 10;
 /// Judges the preflight check for a task, and prints the result.
 pub async fn start_from(session: &Session, task: &Task, checked: Checked, console: &Console) -> Start {
     let start = session.start(task, checked).await;
+    print_check(&start, console);
+    start
+}
+
+pub(super) fn print_check(start: &Start, console: &Console) {
     let Checked { cluster, observed, .. } = &start.checked;
     console.tell(&Record::check(cluster, observed), plain::preflight(observed, console.printing.detail));
-    start
 }
 
 /// Connects to the hosts, runs the preflight check and prints the progress.
 pub async fn check(hosts: &Hosts, console: &Console) -> (Session, Checked) {
+    let session = open(hosts, console);
+    let checked = session.check_with(&progress(hosts, console)).await;
+    (session, checked)
+}
+
+/// Prints the notices of the cluster file. It does not connect yet.
+pub(super) fn open(hosts: &Hosts, console: &Console) -> Session {
     for notice in &hosts.cluster().notices {
         console.mention(format!("[file] {}", notice.text));
     }
     let shows_logins = console.printing.detail == Detail::Full && matches!(console.printing.stdout, Stdout::Events(_));
-    let session = Session::new(hosts, asker(), shows_logins.then(|| print_logins(console.clone())));
+    Session::new(hosts, asker(), shows_logins.then(|| print_logins(console.clone())))
+}
+
+/// Prints how many hosts a check has read. The count starts again for each check.
+pub(super) fn progress(hosts: &Hosts, console: &Console) -> impl Fn(&HostName) + Sync {
     let all = hosts.cluster().hosts().count();
     let read = AtomicUsize::new(0);
-    let progress = |_: &HostName| {
-        let read = read.fetch_add(1, Ordering::Relaxed) + 1;
+    move |_: &HostName| {
+        let read = read.fetch_add(1, Ordering::Relaxed) % all.max(1) + 1;
         // A small cluster takes no time.
         if read.is_multiple_of(PROGRESS_HOSTS.max(all.div_ceil(PROGRESS_LINES))) {
             console.mention(tr!("[check] {read} of {all} hosts read", read, all));
         }
-    };
-    let checked = session.check_with(&progress).await;
-    (session, checked)
+    }
 }
 
 /// Asks login questions if there is a terminal.
