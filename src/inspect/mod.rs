@@ -79,7 +79,7 @@ pub use integrity::DataDamage;
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, api_at, apiservers, read_nodes};
 pub use observed::Observed;
 pub use output::{
-    json, prometheus,
+    json, overview, prometheus,
     show::{self, show},
 };
 pub use owner::{Leaving, NodeOf};

@@ -1,6 +1,7 @@
 //! The command line, as an operator types it. Hosts are simulated, or are local sockets that hang up.
 
 mod acknowledge;
+mod check_all;
 mod local_paths;
 mod masters;
 mod mistakes;

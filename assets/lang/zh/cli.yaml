@@ -36,6 +36,7 @@
 "Run the simulation faster than real time": "让模拟快于实际时间"
 "Number of workers [default: from the scenario]": "worker 数量 [默认：取自场景]"
 "Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO": "集群文件、已保存的集群、其中一台 master 的地址，或 practice:SCENARIO"
+"Check all saved clusters, and print one row for each": "检查所有已保存的集群，每个集群输出一行"
 "Take over an expired cluster lock without asking (with --no-tui)": "直接接管已过期的集群锁（与 --no-tui 合用）"
 "Output format": "输出格式"
 "Your name for the report [default: user@host]": "写进报告的姓名 [默认：user@host]"

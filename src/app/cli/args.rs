@@ -130,8 +130,11 @@ pub enum Command {
 #[derive(Debug, Args)]
 pub struct CheckArgs {
     /// Cluster file, saved cluster, address of one of its masters, or practice:SCENARIO
-    #[arg(required_unless_present = "inventory")]
+    #[arg(required_unless_present_any = ["inventory", "all"])]
     pub file: Option<PathBuf>,
+    /// Check all saved clusters, and print one row for each
+    #[arg(long, conflicts_with_all = ["file", "inventory", "wide", "textfile", "save"])]
+    pub all: bool,
     /// Read hosts and SSH settings from an Ansible inventory file or directory
     #[arg(long, short, conflicts_with = "file")]
     pub inventory: Option<PathBuf>,
@@ -162,7 +165,7 @@ pub struct CheckArgs {
 }
 
 impl CheckArgs {
-    /// The argument that names the cluster. clap requires one of the two.
+    /// The argument that names the cluster. It is empty with `--all`.
     pub(in crate::app) fn source(&self) -> &std::path::Path {
         self.file.as_deref().or(self.inventory.as_deref()).unwrap_or("".as_ref())
     }

@@ -11,6 +11,7 @@ pub(super) fn of(command: &str, group: Option<&str>) -> String {
         ],
         "check" => vec![
             example(trs!("Check a cluster, and save it under the name prod"), "check root@10.0.0.11 --save prod"),
+            example(trs!("Show one row for each saved cluster"), "check --all"),
             example(trs!("Check the hosts of an Ansible inventory"), "check -i hosts.ini"),
             example(trs!("Report only problems, for example from cron"), "check prod --quiet --fail-on warning"),
         ],

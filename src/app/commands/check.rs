@@ -15,7 +15,7 @@ use crate::{
         options::Printing,
         output::print_lines,
         paths,
-        session::Hosts,
+        session::{Hosts, Session},
         tui::welcome,
     },
     engine::Outcome,
@@ -31,9 +31,7 @@ use crate::{
 /// Runs the preflight check and prints the result.
 pub async fn run(hosts: &Hosts, args: &CheckArgs, console: &Console) -> Code {
     let (session, checked) = check(hosts, console).await;
-    let mut checked = session.with_blockers_of_steps(session.with_blockers_of_repair(checked).await).await;
-    let now = jiff::Timestamp::now().as_second();
-    checked.read_backups(&hosts.home().backups(hosts.cluster()), args.backup_ages.into(), now);
+    let (checked, now) = Box::pin(complete(hosts, &session, checked, args)).await;
     let report = checked.for_report(now);
     let Checked { cluster, observed, .. } = &report;
 
@@ -53,6 +51,14 @@ pub async fn run(hosts: &Hosts, args: &CheckArgs, console: &Console) -> Code {
     publish(&Metrics::of(cluster, observed, now), args, console)?;
     let outcome = if has_finding(&report, args.fail_on.into()) { Outcome::Refused } else { Outcome::Done };
     Ok(outcome.code())
+}
+
+/// Adds the findings that a preflight check lacks. Also returns the time, in seconds since the epoch.
+pub(super) async fn complete(hosts: &Hosts, session: &Session, checked: Checked, args: &CheckArgs) -> (Checked, i64) {
+    let mut checked = session.with_blockers_of_steps(session.with_blockers_of_repair(checked).await).await;
+    let now = jiff::Timestamp::now().as_second();
+    checked.read_backups(&hosts.home().backups(hosts.cluster()), args.backup_ages.into(), now);
+    (checked, now)
 }
 
 /// Without a cluster, the metrics of an earlier check must not stay: they can say that all is well.

@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use super::{
-    approve, backup, check, config, masters,
+    approve, backup, check, check_all, config, masters,
     no_tui::{self, Console},
     plan::{self, DryRun},
     practice, replay, report, upgrade,
@@ -92,6 +92,7 @@ async fn run(command: Command, has_lang: bool, theme: Theme, console: &Console) 
         | Command::Report(ReportArgs { file, .. })
         | Command::Backup(BackupArgs { file: Some(file), .. })
         | Command::Plan(PlanArgs { file, .. }) => file,
+        Command::Check(args) if args.all => return Box::pin(check_all::run(args, console)).await,
         Command::Check(args) => args.source(),
     };
     if let Some(scenario) = target::scenario(&command, file, console).await.map_err(|why| console.bad_input(why))? {

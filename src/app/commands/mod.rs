@@ -3,6 +3,7 @@
 pub mod approve;
 mod backup;
 mod check;
+mod check_all;
 mod config;
 pub mod dispatch;
 mod masters;

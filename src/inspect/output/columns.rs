@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 use crate::lang::wrap_options;
 
 /// Spaces before each column.
-const GAP: usize = 2;
+pub(super) const GAP: usize = 2;
 
 /// Width to which a column can shrink if words must be broken.
 const NARROWEST: usize = 4;

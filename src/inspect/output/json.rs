@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Increase it when a key is removed or changes its meaning. A new key needs no new version.
-const VERSION: u32 = 1;
+pub(super) const VERSION: u32 = 1;
 
 /// The findings are the same as on the screen, in the same order. Texts have the current language, so choose English
 /// before the check. `actions` tell which procedures are possible.

@@ -2,6 +2,7 @@
 
 mod columns;
 pub mod json;
+pub mod overview;
 pub mod prometheus;
 pub mod show;
 mod summary;

@@ -67,13 +67,16 @@ fn findings(all: &[Finding], width: usize, detail: Detail) -> Vec<String> {
     of(urgent).map(|finding| in_full(finding, width)).chain([headlines.join("\n")]).collect()
 }
 
-fn headline(finding: &Finding, width: usize) -> String {
-    let word = match finding.severity {
+pub(super) fn severity_label(severity: Severity) -> &'static str {
+    match severity {
         Severity::Block => trs!("BLOCK"),
         Severity::Warn => trs!("WARN "),
         Severity::Info => trs!("info "),
-    };
-    labeled(&format!("{word}  "), &finding.headline(), width)
+    }
+}
+
+fn headline(finding: &Finding, width: usize) -> String {
+    labeled(&format!("{}  ", severity_label(finding.severity)), &finding.headline(), width)
 }
 
 fn in_full(finding: &Finding, width: usize) -> String {

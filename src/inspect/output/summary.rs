@@ -1,6 +1,6 @@
 //! The cluster in a few lines: its hosts, etcd, the certificate that expires first, and the newest backup.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::PathBuf};
 
 use unicode_width::UnicodeWidthStr;
 
@@ -9,8 +9,9 @@ use super::{
     tables::{certificates_on, reached},
 };
 use crate::{
-    cluster::{Cluster, Role},
+    cluster::{Cluster, HostName, Role},
     inspect::{Observed, Severity, host::needs_manual_renewal},
+    pki::CertInfo,
     remote::etcd::Membership,
 };
 
@@ -69,12 +70,18 @@ fn hosts(cluster: &Cluster, observed: &Observed) -> String {
         parts.push(tr!("{count} to add", count = masters.add.len()));
     }
     parts.push(tr!("{n} worker" | "{n} workers" % cluster.workers.len()));
-    let nodes = observed.nodes.iter().flat_map(|seen| &seen.nodes);
-    let versions: BTreeSet<_> = nodes.map(|node| node.version.as_str()).filter(|version| !version.is_empty()).collect();
+    let versions = versions(observed);
     if !versions.is_empty() {
-        parts.push(format!("Kubernetes {}", Vec::from_iter(versions).join(" / ")));
+        parts.push(format!("Kubernetes {}", versions.join(" / ")));
     }
     parts.join(", ")
+}
+
+/// The different versions of the kubelets. It is empty without the API.
+pub(super) fn versions(observed: &Observed) -> Vec<&str> {
+    let nodes = observed.nodes.iter().flat_map(|seen| &seen.nodes);
+    let versions: BTreeSet<_> = nodes.map(|node| node.version.as_str()).filter(|version| !version.is_empty()).collect();
+    Vec::from_iter(versions)
 }
 
 /// `None` if the result is unknown for all masters.
@@ -101,12 +108,16 @@ fn etcd(membership: &Membership) -> String {
 }
 
 /// `None` if no certificate could be read.
-fn first_expiry(observed: &Observed, now: i64) -> Option<String> {
+pub(super) fn first_to_expire(observed: &Observed, now: i64) -> Option<(&HostName, &PathBuf, &CertInfo)> {
     let staying = reached(observed).filter(|(host, _)| host.role != Role::Removed);
     let files = staying.flat_map(|(host, seen)| certificates_on(seen).map(move |file| (&host.name, file)));
     let readable = files.filter_map(|(host, file)| Some((host, &file.path, file.cert.as_ref().ok()?)));
     let renewed = readable.filter(|(_, path, cert)| needs_manual_renewal(path, cert, now));
-    let (host, path, cert) = renewed.min_by_key(|(.., cert)| cert.not_after)?;
+    renewed.min_by_key(|(.., cert)| cert.not_after)
+}
+
+fn first_expiry(observed: &Observed, now: i64) -> Option<String> {
+    let (host, path, cert) = first_to_expire(observed, now)?;
     let path = path.display();
     Some(match usize::try_from(cert.days_left(now)) {
         Ok(days) => tr!("in {n} day: {path} on {host}" | "in {n} days: {path} on {host}" % days, path, host),
