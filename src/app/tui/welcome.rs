@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
     path::{Path, PathBuf},
 };
 
@@ -14,7 +15,7 @@ use crate::{
         paths,
         session::Hosts,
     },
-    cluster::{Cluster, file},
+    cluster::{Cluster, Node, file},
     inspect::{Checked, Severity},
     procedures::{
         RunLogDir, Task,
@@ -117,20 +118,49 @@ pub fn open(place: Place, has_lang: bool) -> Result<Visit, String> {
     }
 }
 
-/// Cluster files in the directories, then those that run logs name. Those with a stopped run come first.
+/// Cluster files in the directories, then those that run logs name. Those with a stopped run come first. Of several files for
+/// one cluster, it lists only the first, or the one that a stopped run has used.
 fn find(dirs: &[PathBuf], run_logs: &Path) -> Vec<Known> {
     let mut seen = BTreeSet::new();
-    let all = dirs.iter().flat_map(|dir| yaml_files(dir)).chain(named_by_run_logs(run_logs));
+    let named = named_by_run_logs(run_logs);
+    let used: BTreeSet<_> = named.iter().filter_map(|path| path.canonicalize().ok()).collect();
+    let all = dirs.iter().flat_map(|dir| yaml_files(dir)).chain(named);
     let mut found: Vec<_> =
         all.filter(|path| path.canonicalize().is_ok_and(|real| seen.insert(real))).filter_map(known).collect();
-    found.sort_by_key(|known| known.history.stopped.is_none());
-    found
+    found.sort_by_cached_key(|(known, _)| {
+        let is_stopped = known.history.stopped.is_some();
+        (!is_stopped, is_stopped && !known.path.canonicalize().is_ok_and(|real| used.contains(&real)))
+    });
+    let mut listed = BTreeSet::new();
+    found.retain(|(_, masters)| {
+        let is_new = listed.is_disjoint(masters);
+        listed.extend(masters.iter().cloned());
+        is_new
+    });
+    found.into_iter().map(|(known, _)| known).collect()
 }
 
-fn known(path: PathBuf) -> Option<Known> {
+/// Identifies a master by its address and the way to it: clusters behind different bastions can have the same addresses.
+type Master = (IpAddr, u16, [Option<String>; 3]);
+
+fn masters(cluster: &Cluster) -> BTreeSet<Master> {
+    let all = &cluster.ssh;
+    let master = |Node { address, ssh, .. }: &Node| {
+        let way = [(&ssh.host, &all.host), (&ssh.jump, &all.jump), (&ssh.like, &all.like)];
+        (
+            *address,
+            ssh.port.or(all.port).unwrap_or(22),
+            way.map(|(own, usual)| own.as_ref().or(usual.as_ref()).cloned()),
+        )
+    };
+    cluster.masters.keep.iter().map(master).collect()
+}
+
+fn known(path: PathBuf) -> Option<(Known, BTreeSet<Master>)> {
     let stem = clean::line(&path.file_stem()?.to_string_lossy());
     let read = file::load(&path);
-    // Several files can describe one cluster.
+    let masters = read.as_ref().map(masters).unwrap_or_default();
+    // Several clusters can have the same name.
     let name = match &read {
         Ok(cluster) if stem.ends_with(&cluster.name) => cluster.name.clone(),
         Ok(cluster) => format!("{} ({stem})", cluster.name),
@@ -152,7 +182,7 @@ fn known(path: PathBuf) -> Option<Known> {
             ((Some(Severity::Block), problem), None, Summary::default())
         }
     };
-    Some(Known { path, name, state, checked, history })
+    Some((Known { path, name, state, checked, history }, masters))
 }
 
 /// YAML files of a directory, sorted by name.
@@ -207,6 +237,19 @@ mod tests {
         let names: Vec<_> = found.iter().map(|f| f.path.file_name().unwrap().to_str().unwrap()).collect();
         assert_eq!(names, ["broken.yml", "prod.yaml"]);
         assert!(found[0].state.1.starts_with("line 3"), "{found:?}");
+    }
+
+    #[test]
+    fn a_cluster_with_several_files_is_listed_once() {
+        let here = dir_with(&[("prod.yaml", GOOD)]);
+        let saved = dir_with(&[
+            ("cluster-10.0.0.1.yaml", &GOOD.replace("prod", "10.0.0.1").replace("10.0.0.5", "10.0.0.6")),
+            ("other-site.yaml", &format!("{GOOD}ssh: {{ proxy_jump: bastion }}\n")),
+            ("prod.yaml", GOOD),
+        ]);
+        let found = find(&[here.path().to_owned(), saved.path().to_owned()], Path::new("/nonexistent"));
+        let paths: Vec<_> = found.into_iter().map(|known| known.path).collect();
+        assert_eq!(paths, [here.path().join("prod.yaml"), saved.path().join("other-site.yaml")]);
     }
 
     fn run(file: PathBuf) -> Record {
