@@ -1,6 +1,7 @@
 //! Rules for the project's own files: modules, translations, snapshots, docs.
 
 mod advice;
+mod alerts;
 mod catalog;
 mod choice;
 mod claims;
