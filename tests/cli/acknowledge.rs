@@ -60,9 +60,9 @@ fn a_blocker_cannot_be_acknowledged() {
 fn a_wrong_acknowledgement_is_reported_with_its_line() {
     let home = Home::new();
     let good = "cluster: c\nmasters: [{ name: m1, address: 127.0.0.1, remove: true }]\nacknowledge:\n  \
-        - { code: host.clock, host: m1, reason: why, until: 2027-03-31 }\n";
+        - { code: host.clock-wrong, host: m1, reason: why, until: 2027-03-31 }\n";
     for (old, new, expected) in [
-        ("host.clock", "host.clok", "which is not a finding code; did you mean `host.clock`?"),
+        ("clock", "clok", "which is not a finding code; did you mean `host.clock-wrong`?"),
         ("host: m1", "host: node07", "which is not a host of this file"),
         ("reason: why, ", "", "`acknowledge.reason` is missing"),
         ("why", "''", "`acknowledge.reason` has no value"),
