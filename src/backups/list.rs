@@ -23,7 +23,6 @@ use crate::pki::hex;
 pub struct Upload {
     /// It is also false while the command runs, so that an interrupted upload counts as failed.
     pub succeeded: bool,
-    pub at: jiff::Timestamp,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -135,7 +134,7 @@ pub fn record_upload(backup: &Path, dir: &Path, succeeded: bool) -> Result<(), B
     let [file, _] = records_of(backup, dir);
     let read = || -> io::Result<Versioned<Record>> { Ok(serde_json::from_slice(&fs::read(&file)?)?) };
     let record = read().map_err(unwritable(&file))?.content;
-    Record { upload: Some(Upload { succeeded, at: jiff::Timestamp::now() }), ..record }.write(dir)
+    Record { upload: Some(Upload { succeeded }), ..record }.write(dir)
 }
 
 /// Deletes a backup that [`list`] has found in `dir`, and then its records.

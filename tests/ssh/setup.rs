@@ -101,6 +101,7 @@ impl TestCluster {
                 restart_etcd: false,
                 inventory: None,
                 encrypt_to: Vec::new(),
+                acknowledgements: Vec::new(),
                 thresholds: banister::cluster::Thresholds::USUAL,
                 notices: Vec::new(),
             },

@@ -30,7 +30,7 @@ fn the_cluster_view_shows_an_acknowledged_warning_as_a_note() {
     let observed = Observed { findings: vec![warning("master01")], ..observed(false) };
     let mut seat = small("cluster-blocked");
     seat.send(Msg::Checked(Arc::new(acknowledging("master01")), Arc::new(observed), Summary::default()));
-    seat.has_row(&["No blockers, no warnings"]).has_row(&["acknowledged until 2999-12-31", "OPS-412"]);
+    seat.has_row(&["No blockers, no warnings"]).has_row(&["acknowledged until 2999-12-31"]).has_row(&["OPS-412"]);
 }
 
 #[test]

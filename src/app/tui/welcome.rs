@@ -243,8 +243,8 @@ mod tests {
     fn a_cluster_with_several_files_is_listed_once() {
         let here = dir_with(&[("prod.yaml", GOOD)]);
         let saved = dir_with(&[
-            ("cluster-10.0.0.1.yaml", &GOOD.replace("prod", "10.0.0.1").replace("10.0.0.5", "10.0.0.6")),
-            ("other-site.yaml", &format!("{GOOD}ssh: {{ proxy_jump: bastion }}\n")),
+            ("cluster-10.0.0.1.yaml", GOOD.replace("prod", "10.0.0.1").replace("10.0.0.5", "10.0.0.6").as_str()),
+            ("other-site.yaml", format!("{GOOD}ssh: {{ proxy_jump: bastion }}\n").as_str()),
             ("prod.yaml", GOOD),
         ]);
         let found = find(&[here.path().to_owned(), saved.path().to_owned()], Path::new("/nonexistent"));
