@@ -1,9 +1,11 @@
 //! The cluster file, parsed and checked. [`file`] does all checks, so other modules can rely on valid values.
 
+mod acknowledgement;
 pub mod backup_name;
 mod batches;
 mod change;
 mod choices;
+mod codes;
 mod dns_names;
 mod endpoint;
 mod evictions;
@@ -16,10 +18,12 @@ mod quorum;
 mod thresholds;
 mod wanted;
 
+pub use acknowledgement::Acknowledgement;
 pub use backup_name::BackupName;
 pub use batches::{Batches, MaxUnavailable, OnHost};
 pub use change::Change;
 pub use choices::{BinarySource, FirewallChoice, PackageChoice};
+pub use codes::Code;
 pub use dns_names::DnsNames;
 pub use endpoint::ApiEndpoint;
 pub use evictions::{Evictions, PodPattern};

@@ -2,6 +2,7 @@
 //! [`discover`](mod@discover) finds a cluster from one master, [`findings`](mod@findings) derives the findings, and [`show`](mod@show) and
 //! [`json`] format them.
 
+pub mod acknowledged;
 pub mod authorities;
 pub mod backup;
 pub mod balancers;
@@ -80,7 +81,7 @@ pub use integrity::DataDamage;
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, api_at, apiservers, read_nodes};
 pub use observed::Observed;
 pub use output::{
-    json, prometheus,
+    json, overview, prometheus,
     show::{self, show},
 };
 pub use owner::{Leaving, NodeOf};

@@ -1,5 +1,7 @@
 //! The command line, as an operator types it. Hosts are simulated, or are local sockets that hang up.
 
+mod acknowledge;
+mod check_all;
 mod local_paths;
 mod masters;
 mod mistakes;
@@ -9,3 +11,4 @@ mod settings;
 mod shell;
 mod unreachable;
 mod unwritable;
+mod upload;

@@ -11,6 +11,7 @@ pub(super) fn of(command: &str, group: Option<&str>) -> String {
         ],
         "check" => vec![
             example(trs!("Check a cluster, and save it under the name prod"), "check root@10.0.0.11 --save prod"),
+            example(trs!("Show one row for each saved cluster"), "check --all"),
             example(trs!("Check the hosts of an Ansible inventory"), "check -i hosts.ini"),
             example(trs!("Report only problems, for example from cron"), "check prod --quiet --fail-on warning"),
         ],
@@ -100,6 +101,10 @@ pub(super) fn of(command: &str, group: Option<&str>) -> String {
             example(
                 trs!("Take a backup from cron, and keep the latest 14"),
                 "backup prod --to /srv/backups --keep 14 --quiet",
+            ),
+            example(
+                trs!("Copy the backup off-site"),
+                r#"backup prod --upload 'rclone copy "$BANISTER_BACKUP" s3:k8s'"#,
             ),
             example(trs!("Test that a backup can be restored"), "backup prod --verify backup.tar"),
             example(trs!("See which objects were deleted or changed since the last backup"), "backup prod --diff"),

@@ -8,13 +8,14 @@ use crate::{
     cluster::{Cluster, HostName, Role, Voters, quorum},
     inspect::{
         CertOnDisk, Component, Database, Finding, HostObserved, NodeSeen, Observed, Ready, Severity,
+        acknowledged::{self, Acknowledged},
         function::{Proof, Test},
     },
     remote::{clean, etcd::Membership},
 };
 
 /// Increase it when a key is removed or changes its meaning. A new key needs no new version.
-const VERSION: u32 = 1;
+pub(super) const VERSION: u32 = 1;
 
 /// The findings are the same as on the screen, in the same order. Texts have the current language, so choose English
 /// before the check. `actions` tell which procedures are possible.
@@ -26,7 +27,7 @@ pub fn as_json(cluster: &Cluster, observed: &Observed, actions: &[Value]) -> Val
         "etcd": observed.etcd.as_ref().ok().map(EtcdJson::of),
         "databases": observed.databases().iter().map(database).collect::<Vec<_>>(),
         "hosts": observed.hosts.iter().map(|seen| host(cluster, observed, seen)).collect::<Vec<_>>(),
-        "findings": FindingJson::all(&observed.findings),
+        "findings": observed.findings.iter().map(|one| finding(cluster, one)).collect::<Vec<_>>(),
         "proof": proof(&observed.proof),
         "actions": actions,
         "backup": observed.backup.as_ref().map(backup),
@@ -43,6 +44,16 @@ pub fn cleaned(value: Value) -> Value {
     }
 }
 
+pub(super) fn finding(cluster: &Cluster, finding: &Finding) -> Value {
+    let mut value = json!(FindingJson::of(finding));
+    if let Some(entry) = acknowledged::entry_of(cluster, finding) {
+        let is_expired = finding.acknowledged == Some(Acknowledged::Expired);
+        value["acknowledged"] =
+            json!({ "reason": entry.reason, "until": entry.until.to_string(), "expired": is_expired });
+    }
+    value
+}
+
 fn proof(proof: &Proof) -> Value {
     json!({
         "verified": proof.verified().map(Test::word).collect::<Vec<_>>(),
@@ -51,8 +62,13 @@ fn proof(proof: &Proof) -> Value {
     })
 }
 
-fn backup(Listed { path, summary, .. }: &Listed) -> Value {
-    json!({ "file": path.to_string_lossy(), "taken": format!("{:.0}", summary.taken), "revision": summary.revision })
+pub(super) fn backup(Listed { path, summary, upload, .. }: &Listed) -> Value {
+    let taken = format!("{:.0}", summary.taken);
+    let mut value = json!({ "file": path.to_string_lossy(), "taken": taken, "revision": summary.revision });
+    if let Some(upload) = upload {
+        value["uploaded"] = upload.succeeded.into();
+    }
+    value
 }
 
 fn host(cluster: &Cluster, observed: &Observed, host: &HostObserved) -> Value {

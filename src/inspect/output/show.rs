@@ -60,17 +60,23 @@ fn findings(all: &[Finding], width: usize, detail: Detail) -> Vec<String> {
     let of = |severity| all.iter().filter(move |f| f.severity == severity && f.code != Code::CertFirst);
     // Without this note, the absence of a finding would suggest that the data is the same.
     let skipped = of(Severity::Info).filter(|f| is_blocked && f.code == Code::EtcdHashesUnknown);
-    let headlines: Vec<_> = of(lesser).chain(skipped).map(|finding| headline(finding, width)).collect();
+    let acknowledged =
+        of(Severity::Info).filter(|f| is_blocked && f.code != Code::EtcdHashesUnknown && f.acknowledged.is_some());
+    let headlines: Vec<_> =
+        of(lesser).chain(skipped).chain(acknowledged).map(|finding| headline(finding, width)).collect();
     of(urgent).map(|finding| in_full(finding, width)).chain([headlines.join("\n")]).collect()
 }
 
-fn headline(finding: &Finding, width: usize) -> String {
-    let word = match finding.severity {
+pub(super) fn severity_label(severity: Severity) -> &'static str {
+    match severity {
         Severity::Block => trs!("BLOCK"),
         Severity::Warn => trs!("WARN "),
         Severity::Info => trs!("info "),
-    };
-    labeled(&format!("{word}  "), &finding.headline(), width)
+    }
+}
+
+fn headline(finding: &Finding, width: usize) -> String {
+    labeled(&format!("{}  ", severity_label(finding.severity)), &finding.headline(), width)
 }
 
 fn in_full(finding: &Finding, width: usize) -> String {
