@@ -8457,6 +8457,25 @@ recover.protect:
       short: "无：原策略可能销毁数据"
       until: 无需回滚
       cost: 无
+  questions:
+    recover-retain:
+      answer: fixed
+      en:
+        ask: What does a backup of etcd contain of a PersistentVolume?
+        choices:
+          - Only its object, without the data
+          - Its object and its data
+          - Only its data
+        why: >-
+          Once a provisioner has deleted the volume, its data is gone. The reclaim policy Retain prevents that.
+      zh:
+        ask: etcd 备份包含 PersistentVolume 的哪些内容？
+        choices:
+          - 只有对象，没有数据
+          - 对象和数据
+          - 只有数据
+        why: >-
+          供应器删除卷之后，数据就丢失了。回收策略 Retain 可以防止这种情况。
 
 recover.await:
   expected_seconds: 30
@@ -8487,6 +8506,25 @@ recover.await:
       short: "不需要：只等待"
       until: 无需回滚
       cost: 无
+  questions:
+    recover-terminating:
+      answer: fixed
+      en:
+        ask: Can you cancel the deletion of a terminating namespace?
+        choices:
+          - No, it must end before the namespace is created again
+          - Yes, by removing its deletionTimestamp
+          - Yes, by restarting the controller-manager
+        why: >-
+          The API never lets a client remove a deletionTimestamp.
+      zh:
+        ask: 能否取消 Terminating 状态的命名空间的删除？
+        choices:
+          - 不能，必须等删除结束后再重新创建
+          - 能，移除它的 deletionTimestamp
+          - 能，重启 controller-manager
+        why: >-
+          API 不允许客户端移除 deletionTimestamp。
 
 recover.create:
   expected_seconds: 3
@@ -8520,6 +8558,25 @@ recover.create:
       short: "无：再次删除可能销毁数据"
       until: 无需回滚
       cost: 可以用 kubectl 删除这些对象。
+  questions:
+    recover-later-writes:
+      answer: fixed
+      en:
+        ask: What happens to objects that were written after the deletion?
+        choices:
+          - They stay as they are
+          - They return to their state in the backup
+          - They are deleted
+        why: >-
+          A recovery only creates what is missing. A restore of etcd would lose every later write.
+      zh:
+        ask: 删除之后写入的对象会怎样？
+        choices:
+          - 保持不变
+          - 回到备份中的状态
+          - 被删除
+        why: >-
+          找回只创建缺失的对象。恢复 etcd 则会丢失之后的所有写入。
 
 recover.connect:
   expected_seconds: 2
@@ -8551,6 +8608,25 @@ recover.connect:
       short: "不需要：只修改已恢复的对象"
       until: 无需回滚
       cost: 无
+  questions:
+    recover-old-uid:
+      answer: fixed
+      en:
+        ask: What happens to an object whose owner reference names a UID that no longer exists?
+        choices:
+          - The garbage collector deletes it
+          - The API corrects the UID
+          - It stays without an owner
+        why: >-
+          A recovered owner has a new UID, so its dependents must name that one.
+      zh:
+        ask: 如果对象的属主引用指向已不存在的 UID，会怎样？
+        choices:
+          - 垃圾回收器会删除它
+          - API 会更正 UID
+          - 它会保留，但没有属主
+        why: >-
+          找回的属主有新的 UID，因此其从属对象必须引用新 UID。
 
 recover.replace:
   expected_seconds: 2
@@ -8583,6 +8659,25 @@ recover.replace:
       short: "无：可从计划中的快照再次恢复"
       until: 无需回滚
       cost: 这一步之后的变更会丢失。
+  questions:
+    recover-template:
+      answer: fixed
+      en:
+        ask: What happens when a Deployment gets its old pod template back?
+        choices:
+          - Its pods are replaced by a rollout
+          - Its pods keep running unchanged
+          - It gets a new UID
+        why: >-
+          Every change of the pod template starts a rollout, so read the diff first.
+      zh:
+        ask: Deployment 恢复为旧的 Pod 模板后会怎样？
+        choices:
+          - 它的 Pod 会被滚动替换
+          - 它的 Pod 保持不变
+          - 它会获得新的 UID
+        why: >-
+          Pod 模板的任何变化都会触发滚动更新，因此要先查看差异。
 
 recover.verify:
   expected_seconds: 15
@@ -8614,3 +8709,22 @@ recover.verify:
       short: "不需要：只等待"
       until: 无需回滚
       cost: 无
+  questions:
+    recover-proof:
+      answer: fixed
+      en:
+        ask: The API has accepted a recovered Deployment. Does its application run?
+        choices:
+          - That is unknown until its pods are ready
+          - Yes, the API has tested it
+          - Only after kubelet has restarted
+        why: >-
+          Its pods can still lack an image, a Secret or a volume.
+      zh:
+        ask: API 已接受找回的 Deployment。它的应用在运行吗？
+        choices:
+          - Pod 就绪之前无法确定
+          - 是，API 已经测试过
+          - 要等 kubelet 重启之后
+        why: >-
+          它的 Pod 仍可能缺少镜像、Secret 或卷。

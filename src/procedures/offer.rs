@@ -192,12 +192,23 @@ impl ActionJson {
 }
 
 impl Situation<'_> {
-    /// The edits of the cluster file, then the procedures. Every action is always listed, so its digit never changes.
+    /// The edits of the cluster file, then the procedures. An action is listed even if it is blocked, so no digit changes.
     pub fn menu(&self) -> Vec<Offer> {
         let goals = Goal::all();
         let edits = goals.iter().flat_map(|goal| goal.edits(self));
         let listed = goals.iter().filter(|goal| goal.profile().listing == Listing::Always);
-        edits.chain(listed.map(|goal| goal.offer(self))).collect()
+        let lines = listed.filter_map(|goal| match goal {
+            Goal::Recover(_) => None,
+            Goal::Restore(_) => Some(self.restore_or_recover(goal.offer(self))),
+            _ => Some(goal.offer(self)),
+        });
+        edits.chain(lines).collect()
+    }
+
+    /// These two share a line: a restore is for an etcd that has failed, and a recovery needs one that works.
+    fn restore_or_recover(&self, restore: Offer) -> Offer {
+        let recover = super::Recover::default().offer(self);
+        if restore.next().is_none() && recover.next().is_some() { recover } else { restore }
     }
 
     /// The procedures, sorted by their ids, then the edits of the cluster file.

@@ -42,6 +42,11 @@ fn blocks(finding: &Finding) -> bool {
     finding.is_about_no_connection() || (finding.severity == Severity::Block && finding.with_causes().any(is_fatal))
 }
 
+/// It shares its line of the menu with "Restore etcd", so both begin with the same word.
+fn menu_title() -> &'static str {
+    trs!("Restore objects")
+}
+
 /// The way to etcd and to an apiserver.
 struct Access {
     cx: Ctx,
@@ -176,12 +181,8 @@ impl Procedure for Recover {
     }
 
     /// The menu continues a stopped run without its options.
-    fn refusal(&self, cx: &Ctx) -> Option<Finding> {
-        let fix = tr!(
-            "Choose it under “{title}”, or run `banister recover {target} --namespace NAME`.",
-            title = self.profile().title,
-            target = cx.cluster.argument()
-        );
+    fn refusal(&self, _: &Ctx) -> Option<Finding> {
+        let fix = tr!("Pick it under “{title}”, or name it after `banister recover`.", title = menu_title());
         Some(Finding::block(None, trs!("nothing is selected for recovery"), "", fix))
     }
 
@@ -190,7 +191,7 @@ impl Procedure for Recover {
             Some(blocker) => Verdict::Blocked(Box::new(blocker.clone())),
             None => Verdict::Possible { note: tr!("lists what was deleted or changed"), next: Next::AskObject },
         };
-        Offer { title: self.profile().title, verdict }
+        Offer { title: menu_title(), verdict }
     }
 
     fn headline(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> String {

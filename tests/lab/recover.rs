@@ -29,7 +29,7 @@ stringData: { password: open-sesame }
 apiVersion: v1
 kind: Service
 metadata: { name: outside }
-spec: { type: NodePort, selector: { app: shop }, ports: [{ port: 80, targetPort: 18080 }] }
+spec: { type: NodePort, selector: { app: shop }, ports: [{ protocol: TCP, port: 80, targetPort: 18080 }] }
 ---
 apiVersion: v1
 kind: Service

@@ -45,7 +45,7 @@ const COMMANDS: &str = "apply,add,remove,replace,renew,renew --all,repair,restor
      config set,config set --preset,config adopt,encryption enable,encryption rotate,reboot,upgrade,recover";
 
 /// The pairs of the gate: each scenario with its commands.
-const SAMPLE: [(&str, &str); 19] = [
+const SAMPLE: [(&str, &str); 20] = [
     ("full-etcd", "renew --all,defrag,repair,san,backup,apply,config set"),
     ("dead-master", "renew --all,apply,repair,backup,defrag,ca rotate"),
     ("dead-endpoint", "renew"),

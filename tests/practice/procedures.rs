@@ -44,6 +44,7 @@ async fn json_calls_add_possible_if_apply_would_run() {
             json!({ "id": "encryption", "possible": true, "why": null }),
             json!({ "id": "extend", "possible": true, "why": null }),
             json!({ "id": "reboot", "possible": true, "why": null }),
+            json!({ "id": "recover", "possible": true, "why": null }),
             json!({ "id": "renew", "possible": true, "why": null }),
             json!({ "id": "repair", "possible": false, "why": "blocked: fix the first finding above" }),
             json!({ "id": "restore", "possible": false, "why": "not needed: etcd has quorum" }),

@@ -81,7 +81,8 @@ async fn differences(outage: &mut Outage) -> Vec<String> {
     let session = outage.session();
     let (mut checked, workplace) = (Box::pin(session.look()).await, session.workplace(&Task::whole(shop())));
     let comparison = Box::pin(Recover::compare(&mut checked, &workplace, None, None)).await.unwrap();
-    comparison.differences.iter().map(|one| format!("{:?} {}", one.change, one.id)).collect()
+    let since = comparison.differences.iter().filter(|one| !one.predates_backup);
+    since.map(|one| format!("{:?} {}", one.change, one.id)).collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -207,4 +208,14 @@ async fn a_changed_object_is_listed_and_replaced_only_after_a_diff_without_its_v
     let plan = format!("{:?}", told.plans["recover.replace"]);
     assert!(plan.contains("password") && !plan.contains(PASSWORD) && !plan.contains("bmV3LXZhbHVl"), "{plan}");
     assert_eq!(get(&outage, SECRET)["data"]["password"], PASSWORD);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deletion_before_the_backup_is_no_difference_but_can_be_recovered() {
+    let mut outage = cluster();
+    outage.objects(|store| store.remove(MAP));
+    outage.finish(BackUp::default()).await;
+    assert_eq!(differences(&mut outage).await, [""; 0]);
+    outage.finish(named("configmap/web")).await;
+    assert_eq!(differences(&mut outage).await, ["Added configmaps/web"]);
 }

@@ -33,8 +33,8 @@ async fn each_action_keeps_its_digit_and_the_cursor_is_on_the_recommended_one() 
 #[test]
 fn an_unavailable_action_gives_its_reason() {
     let mut seat = small("cluster");
-    seat.has_row(&["8 Restore etcd", "not needed"]).types("jj").has_row(&["8 not needed: etcd has quorum"]);
-    assert_eq!(seat.types("\r").has_row(&["▶ 8"]).did(), []);
+    seat.has_row(&["7 Free up space", "not needed"]).types("j").has_row(&["7 not needed: etcd has enough space"]);
+    assert_eq!(seat.types("\r").has_row(&["▶ 7"]).did(), []);
 }
 
 #[test]

@@ -1318,7 +1318,7 @@
 "{n} objects were deleted since the backup": "备份之后删除了 {n} 个对象"
 "namespace {name}": "命名空间 {name}"
 "Recover objects": "找回对象"
-"Choose it under “{title}”, or run `banister recover {target} --namespace NAME`.": "在“{title}”中选择，或运行 `banister recover {target} --namespace NAME`。"
+"Pick it under “{title}”, or name it after `banister recover`.": "请在“{title}”中选择，或在 `banister recover` 之后指定。"
 "nothing is selected for recovery": "尚未选择要找回的对象"
 "lists what was deleted or changed": "列出被删除或变更的对象"
 "Recover the namespace {name}": "找回命名空间 {name}"
@@ -1338,3 +1338,4 @@
 "these objects differ from their old content: {objects}": "以下对象与原来的内容不同：{objects}"
 "some objects lack their owners or their field managers": "部分对象缺少属主引用或字段管理器"
 "the recovered objects refer to the current UIDs of their owners": "找回的对象均引用属主当前的 UID"
+"Restore objects": "恢复对象"

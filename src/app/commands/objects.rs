@@ -64,7 +64,8 @@ pub async fn print_diff(hosts: &Hosts, backup: Option<&Path>, identity: Option<&
     let mut checked = session.look().await;
     let workplace = session.workplace(&Task::whole(Recover::default()));
     let compared = Recover::compare(&mut checked, &workplace, backup, identity).await;
-    let comparison = compared.ok_or_else(|| refuse(&checked, console))?;
+    let mut comparison = compared.ok_or_else(|| refuse(&checked, console))?;
+    comparison.differences.retain(|one| !one.predates_backup);
     if console.printing.is_json() {
         print_lines([cleaned(as_json(hosts, &comparison)).to_string()]);
     } else {
@@ -78,7 +79,7 @@ pub async fn print_diff(hosts: &Hosts, backup: Option<&Path>, identity: Option<&
 fn as_json(hosts: &Hosts, Comparison { backup, differences }: &Comparison) -> Value {
     let backup =
         backup.as_ref().ok().map(|(path, taken)| json!({ "path": path, "taken": taken.map(|time| time.to_string()) }));
-    let object = |Difference { change, id, is_recent }: &Difference| {
+    let object = |Difference { change, id, is_recent, .. }: &Difference| {
         let namespace = Some(&id.namespace).filter(|name| !name.is_empty());
         json!({ "change": change, "namespace": namespace, "resource": id.resource, "name": id.name, "in_history": is_recent })
     };

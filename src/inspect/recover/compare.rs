@@ -42,6 +42,8 @@ pub struct Difference {
     pub id: Id,
     /// Whether etcd's history still has the deleted object.
     pub is_recent: bool,
+    /// Whether it was already deleted when the backup was taken, so that only the history has it.
+    pub predates_backup: bool,
 }
 
 #[derive(Debug)]
@@ -145,7 +147,10 @@ fn differences(old: Option<&Index>, now: &Index) -> Vec<Difference> {
             (None, Some(_)) if old.is_some() => Change::Added,
             _ => return None,
         };
-        Some(Difference { change, id: id.clone(), is_recent: change == Change::Deleted && is_known })
+        let is_recent = change == Change::Deleted && is_known;
+        let [then, current] = [old, Some(now)].map(|index| Some(index?.0.get(id)?.revision));
+        let predates_backup = is_recent && then == current && old.is_some_and(|old| old.alive(id).is_none());
+        Some(Difference { change, id: id.clone(), is_recent, predates_backup })
     };
     let mut all: Vec<_> = now.0.keys().chain(only_old).filter_map(difference).collect();
     all.sort();

@@ -59,8 +59,10 @@ impl Id {
         Self { namespace: String::new(), resource: resource.into(), name: name.into() }
     }
 
+    /// banister's own test pod counts too, because each run deletes it on purpose.
     pub(super) fn is_transient(&self) -> bool {
         TRANSIENT.contains(&self.resource.as_str())
+            || (self.namespace == "kube-system" && self.name.starts_with("banister-canary"))
     }
 
     pub fn is_namespace(&self) -> bool {

@@ -18,6 +18,7 @@ impl Request<'_> {
         let path = format!("/{}", parts.join("/"));
         Some(match (rest, self.asked.method) {
             ([], "POST") => self.create(kind, &path),
+            ([], _) if parts == ["api", "v1", "services"] => self.list(kind, "/services"),
             ([], _) => self.list(kind, &path),
             ([name], _) => self.object(kind, &path, name),
             _ => return None,

@@ -9,7 +9,6 @@ use super::{
     encryption,
     objects::{NodeObject, Object, Store, uid},
 };
-use crate::inspect::recover::{Id, Place};
 use crate::practice::{
     clock::epoch_ms,
     etcd::{
@@ -49,6 +48,23 @@ fn key_of(path: &str) -> String {
     }
 }
 
+/// The inverse of [`key_of`].
+fn path_of(key: &str, api_version: &str) -> Option<String> {
+    let parts: Vec<_> = key.strip_prefix(PREFIX)?.split('/').skip(1).collect();
+    let (kind, rest) = match parts[..] {
+        ["services", "specs", ref rest @ ..] => ("services", rest),
+        [group, kind, ref rest @ ..] if group == "services" || group.contains('.') => (kind, rest),
+        [kind, ref rest @ ..] => (kind, rest),
+        [] => return None,
+    };
+    let root = if api_version.contains('/') { "apis" } else { "api" };
+    match rest {
+        [name] => Some(format!("/{root}/{api_version}/{kind}/{name}")),
+        [namespace, name] => Some(format!("/{root}/{api_version}/namespaces/{namespace}/{kind}/{name}")),
+        _ => None,
+    }
+}
+
 /// The JSON of an object, as an apiserver with `--storage-media-type=application/json` stores it.
 fn encode(path: &str, object: &Object) -> Vec<u8> {
     let mut value = object.value.clone();
@@ -68,8 +84,8 @@ fn decode(key: &[u8], value: &[u8], keys_used: &BTreeSet<String>) -> Option<Stor
         keys_used.iter().find_map(|provider| Some((provider.clone(), encryption::decrypt(provider, value)?)));
     let (sealed, plain) = decrypted.unwrap_or_else(|| (String::new(), value.into()));
     let value: serde_json::Value = serde_json::from_slice(&plain).ok()?;
-    let Place { list, name } = Id::of_key(str::from_utf8(key).ok()?, PREFIX)?.place(value["apiVersion"].as_str()?);
-    Some(Stored::Other { path: format!("{list}/{name}"), object: Object { value, sealed } })
+    let path = path_of(str::from_utf8(key).ok()?, value["apiVersion"].as_str()?)?;
+    Some(Stored::Other { path, object: Object { value, sealed } })
 }
 
 fn put(keys: &mut store::Store, key: &str, value: Vec<u8>) {
