@@ -134,7 +134,7 @@ impl Recover {
         }
         let group = |((exists, name, is_old), count): ((bool, &String, bool), usize)| {
             let note = match (exists, is_old) {
-                (false, _) => tr!("deleted with {n} object" | "deleted with {n} objects" % count),
+                (false, _) => Change::Deleted.word().into(),
                 (true, false) => tr!("{n} object was just deleted" | "{n} objects were just deleted" % count),
                 (true, true) => {
                     tr!("{n} object was deleted since the backup" | "{n} objects were deleted since the backup" % count)

@@ -108,7 +108,9 @@ fn from_the_history(story: &Story) {
             story.until(&RECOVER, &WHOLE, |line| line.contains(": action ") && line.contains("create statefulsets"));
         assert!(killed.code.is_none() && !killed.said.contains(PASSWORD), "{}", killed.last());
         killed.saying("in etcd's history").saying("jobs/import");
-        story.run_with(&RECOVER, &WHOLE).with_code(0);
+        // The workloads lose their pods first. The simulator has no history of updates, so only the lab can test this.
+        let ran = story.run_with(&RECOVER, &WHOLE).with_code(0).saying("ready pods as before: ");
+        assert!(!ran.said.contains("ready pods as before: 0"), "{}", ran.last());
     });
     story.run_with(&RECOVER, &WHOLE).with_code(0).saying("nothing to do");
     story.run_with(&RECOVER, &["job/import", "-n", "lab-apps"]).with_code(0);

@@ -219,3 +219,28 @@ async fn a_deletion_before_the_backup_is_no_difference_but_can_be_recovered() {
     outage.finish(named("configmap/web")).await;
     assert_eq!(differences(&mut outage).await, ["Added configmaps/web"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_mistyped_name_blocks_the_recovery_and_is_the_only_one_reported() {
+    let mut outage = cluster();
+    delete_shop(&outage);
+    let except = Request { except: vec!["secret/typo".parse().unwrap()], ..shop().0 };
+    outage.assert_blocked(Recover(except), "--except matches no object: secret/typo").await;
+    let objects = ["secret/orders", "secret/typo"].map(|name| name.parse().unwrap()).into();
+    outage.assert_blocked(Recover(Request { objects, ..shop().0 }), "this machine: secret/typo").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn dry_runs_for_other_objects_do_not_displace_a_saved_history() {
+    let mut outage = cluster();
+    for (path, name, times) in [(MAP, "configmap/web", 1), (SERVICE, "service/web", 6)] {
+        outage.objects(|store| store.remove(path));
+        for _ in 0..times {
+            let session = outage.session();
+            Box::pin(session.start(&Task::whole(named(name)), Box::pin(session.look()).await)).await;
+        }
+        compact(&outage);
+    }
+    outage.finish(named("configmap/web")).await;
+    assert_eq!(get(&outage, MAP)["data"]["cache"], "on");
+}

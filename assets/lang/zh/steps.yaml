@@ -1313,7 +1313,6 @@
 "It ignores their disruption budgets, and the data in their emptyDir volumes is lost.": "该过程不受中断预算约束，emptyDir 卷中的数据会丢失。"
 "Choose 1.34.2 or later.": "请选择 1.34.2 或更高版本。"
 "Recover": "找回"
-"deleted with {n} objects": "已删除，含 {n} 个对象"
 "{n} objects were just deleted": "刚刚删除了 {n} 个对象"
 "{n} objects were deleted since the backup": "备份之后删除了 {n} 个对象"
 "namespace {name}": "命名空间 {name}"

@@ -61,6 +61,12 @@ impl Archive {
         self.objects.keys()
     }
 
+    /// The version that an object had just before this revision.
+    pub fn before(&self, id: &Id, revision: i64) -> Option<Version> {
+        let (_, value) = self.objects.get(id)?.range(..revision).next_back()?;
+        Some(self.keys.read(value.as_ref()?)).filter(|version| !is_ending(version))
+    }
+
     pub fn life(&self, id: &Id) -> Life {
         let mut life = Life::default();
         let mut is_gone = false;

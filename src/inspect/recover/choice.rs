@@ -21,6 +21,19 @@ pub(super) struct Chosen {
     pub neighbors: BTreeMap<Id, Version>,
 }
 
+impl Chosen {
+    /// Controllers keep writing while a namespace terminates. Its pods go first, so its workloads end without a ready pod.
+    fn rewind(&mut self, archive: &Archive, revision: i64) {
+        for (id, version) in self.objects.iter_mut().filter(|(id, _)| !id.namespace.is_empty()) {
+            if let (Some(Ok(old)), Ok(last)) = (archive.before(id, revision), version)
+                && uid(&old) == uid(last)
+            {
+                *last = old;
+            }
+        }
+    }
+}
+
 struct Choice<'a> {
     archive: &'a Archive,
     reach: Reach,
@@ -93,6 +106,7 @@ pub(super) fn choose(archive: &Archive, reach: Reach, request: &Request) -> Opti
     let id = Id::of_cluster("namespaces", request.namespace.as_deref().unwrap_or_default());
     let namespace = archive.life(&id);
     let ending = namespace.is_ending.then_some(id.name.as_str());
+    let began = namespace.deleted.as_ref().filter(|deleted| deleted.has_beginning).map(|deleted| deleted.revision);
     let mut chosen = if request.objects.is_empty() {
         let reach = if namespace.alive.is_none() { Reach::Deleted } else { reach };
         let since = match namespace.deleted.filter(|_| reach == Reach::Deleted) {
@@ -106,6 +120,9 @@ pub(super) fn choose(archive: &Archive, reach: Reach, request: &Request) -> Opti
     } else {
         Choice { archive, reach, ending }.named(request)?
     };
+    if let Some(revision) = began {
+        chosen.rewind(archive, revision);
+    }
     let is_unnamed_job =
         |id: &Id, _: &mut Version| id.resource == "jobs" && !request.objects.iter().any(|one| one.matches(id));
     chosen.jobs = chosen.objects.extract_if(.., is_unnamed_job).map(|(id, _)| id).collect();

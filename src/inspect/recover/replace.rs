@@ -5,11 +5,10 @@ use serde_json::Value;
 use super::{
     Blocked, Id, Place, all_at_once, essence,
     item::{MARK, is_token},
-    texts::{blocked, note},
+    texts::blocked,
 };
 use crate::{
     formats::yaml,
-    inspect::Finding,
     lang::some_of,
     remote::kube::{KubeError, KubeLook, StoredObject},
 };
@@ -93,24 +92,22 @@ impl Replacement {
 }
 
 /// `existing` has the old versions of the objects that exist.
-pub(super) async fn plan(
-    api: &KubeLook,
-    existing: Vec<(&Id, &StoredObject)>,
-    findings: &mut Vec<Finding>,
-) -> Result<Vec<Replacement>, Blocked> {
+pub(super) async fn plan(api: &KubeLook, existing: Vec<(&Id, &StoredObject)>) -> Result<Vec<Replacement>, Blocked> {
     let can_change = |(id, old): &(&Id, &StoredObject)| {
         !["persistentvolumeclaims", "persistentvolumes", "pods", "jobs"].contains(&&*id.resource) && !is_token(old)
     };
     let reads = existing.into_iter().filter(can_change).map(|(id, old)| Replacement::read(api, id, old)).collect();
     let results = all_at_once(reads).await?;
     let refused: Vec<_> = results.iter().filter_map(|result| result.as_ref().err()).collect();
-    findings.extend((!refused.is_empty()).then(|| {
-        note(
+    if !refused.is_empty() {
+        return Err(blocked(
             &tr!("the API refuses to replace: {objects}", objects = some_of(&refused)),
-            trs!("These objects stay as they are."),
-            trs!("If an immutable field differs, delete the object, and recover it with --snapshot."),
-        )
-    }));
+            trs!("These objects would stay as they are."),
+            trs!(
+                "Leave them out with --except. If an immutable field differs, delete the object, and recover it with --snapshot."
+            ),
+        ));
+    }
     let all: Vec<_> = results.into_iter().flatten().flatten().collect();
     if all.len() > MOST {
         return Err(blocked(

@@ -83,15 +83,18 @@ impl Salvage {
 }
 
 async fn find<'s>(search: &Search<'_>, request: &Request, sources: Vec<&'s Source>) -> Result<Found<'s>, Blocked> {
+    let mut unknown: Vec<_> = request.objects.iter().collect();
     for source in sources {
         let archive = Archive::read(search, source, request).await?;
+        unknown.retain(|named| !archive.ids().any(|id| named.matches(id)));
         if let Some(chosen) = choose(&archive, source.reach, request) {
             return Ok(Found { source, archive, chosen });
         }
     }
     let wanted = match request.whole_namespace() {
         Some(name) => tr!("deleted objects of the namespace {name}", name),
-        None => some_of(&request.objects),
+        None if unknown.is_empty() => some_of(&request.objects),
+        None => some_of(&unknown),
     };
     let what = match &request.snapshot {
         Some(path) => tr!("not found in {path}: {wanted}", path = path.display(), wanted),
@@ -105,7 +108,9 @@ async fn find<'s>(search: &Search<'_>, request: &Request, sources: Vec<&'s Sourc
     let fix = if request.namespace.is_none() {
         trs!("Check the name, and add --namespace unless the object is cluster-scoped.")
     } else {
-        trs!("Check the names, or name a backup or an etcd snapshot with --snapshot.")
+        trs!(
+            "Check the names, and write out the kind of a custom resource. Or name a backup or an etcd snapshot with --snapshot."
+        )
     };
     let why = trs!(
         "etcd keeps a deleted object for five to ten minutes. Objects that a controller creates, such as the pods of a Deployment, are never recovered."
@@ -115,6 +120,7 @@ async fn find<'s>(search: &Search<'_>, request: &Request, sources: Vec<&'s Sourc
 
 impl Found<'_> {
     async fn decide(self, search: &Search<'_>, request: &Request) -> Result<Salvage, Blocked> {
+        self.check_exceptions(request)?;
         let api = &search.api;
         let version = api.get("/version").await?;
         let minor = version["gitVersion"].as_str().and_then(Version::parse).map_or(u16::MAX, |version| version.1);
@@ -134,8 +140,7 @@ impl Found<'_> {
         let existing = items.iter().filter(|item| wanted.contains(&item.id) && !live.lacks(item));
         let existing: Vec<_> = existing.filter_map(|item| objects.get_key_value(&item.id)).collect();
         let kept = existing.len();
-        let replacements =
-            if request.replaces { replace::plan(api, existing, &mut findings).await? } else { Vec::new() };
+        let replacements = if request.replaces { replace::plan(api, existing).await? } else { Vec::new() };
         items.retain(|item| live.lacks(item) || live.is_recovered(item));
         items.sort_by(|a, b| (a.tier, &a.place).cmp(&(b.tier, &b.place)));
 
@@ -154,6 +159,20 @@ impl Found<'_> {
         findings.extend(Box::pin(review.findings()).await?);
         let replacements = replacements.into_iter().map(Arc::new).collect();
         Ok(Salvage { items: items.into_iter().map(Arc::new).collect(), rebinds, replacements, findings, live })
+    }
+
+    /// After a typo, the object that was to be left out would return.
+    fn check_exceptions(&self, request: &Request) -> Result<(), Blocked> {
+        let unknown: Vec<_> =
+            request.except.iter().filter(|named| !self.archive.ids().any(|id| named.matches(id))).collect();
+        if unknown.is_empty() {
+            return Ok(());
+        }
+        Err(blocked(
+            &tr!("--except matches no object: {names}", names = some_of(&unknown)),
+            trs!("An object that you meant to leave out would return."),
+            trs!("Run the command with --dry-run and without --except to see the names."),
+        ))
     }
 
     /// The chosen objects. One that cannot be read blocks the recovery, unless it exists.

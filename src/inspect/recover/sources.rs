@@ -36,8 +36,10 @@ use crate::{
 /// The directory for snapshots of the history, below that of the backups.
 const HISTORY: &str = "history";
 const NAME: &str = "%Y%m%dT%H%M%S%.3f";
-/// The number of such snapshots that stay.
+/// The number of such snapshots that stay however old they are.
 const KEPT: usize = 5;
+/// A younger one always stays: it can be the only copy of an object, and a plan may have named it.
+const KEPT_SECONDS: i64 = 24 * 3600;
 /// Bytes that must stay free beside a new one.
 const RESERVE: u64 = 32 << 20;
 
@@ -141,7 +143,10 @@ impl Search<'_> {
 
     /// Deletes a new snapshot of the history unless it `is_needed`, and otherwise the oldest ones.
     pub(super) fn tidy(&self, new: &Source, is_needed: bool) {
-        let outdated = saved_in(&self.dir.join(HISTORY)).into_iter().skip(KEPT).map(|source| source.path);
+        let is_old =
+            |source: &Source| source.taken.is_some_and(|at| self.now.duration_since(at).as_secs() > KEPT_SECONDS);
+        let outdated =
+            saved_in(&self.dir.join(HISTORY)).into_iter().skip(KEPT).filter(is_old).map(|source| source.path);
         for path in if is_needed { outdated.collect() } else { vec![new.path.clone()] } {
             // One that stays does no harm.
             let _ = (fs::remove_file(Note::path(&path)), fs::remove_file(&path));
