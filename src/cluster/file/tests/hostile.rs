@@ -31,7 +31,7 @@ fn what_steers_a_terminal_is_never_echoed() {
     insta::assert_snapshot!(report, @r"
     cluster.yaml:9: `domain` contains an invisible character: \u{1b}; use only visible characters, on one line
     cluster.yaml:9: the line contains an invisible character: \u{1b}; type the line again instead of pasting it
-    cluster.yaml:9: unknown key `k\u{202e}y`; remove it; valid keys: cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd, inventory, encrypt_to
+    cluster.yaml:9: unknown key `k\u{202e}y`; remove it; valid keys: cluster, domain, ssh, masters, etcd, workers, layout, firewall, set_hostname, etcd_binaries, packages, worker_batch, certificates, lang, two_person_approval, endpoint, restart_etcd, inventory, encrypt_to, acknowledge
     cluster.yaml:10: `workers.comment` contains an invisible character: \u{d}; use only visible characters, on one line
     cluster.yaml:9: the line contains an invisible character: \u{0}; type the line again instead of pasting it
     cluster.yaml:10: `firewall` is `maybe`, which is not a valid value; write `match` (as on the existing masters), `disable` (disables firewall and SELinux), `open-ports` (keeps both, opens the ports) or `keep` (changes neither)
