@@ -174,6 +174,7 @@ impl Session {
         Box::pin(checked.review_configuration(&self.reader(), self.record.as_deref(), last_run, now)).await;
         checked.put_faults_first();
         Box::pin(Agenda::read(&checked, &self.reader(), &dir, None, &Tried::new())).await.recommend(&mut checked);
+        Box::pin(checked.advise_waiting_for_reboots(&self.reader())).await;
         pending_change::name_preflight_blocker(&mut checked);
         checked
     }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{Goal, Listing, Masters, Procedure, edits, history::Summary};
 use crate::{
     change::settings::{Preset, Request},
-    cluster::{Cluster, Node, file::Edit},
+    cluster::{Cluster, HostName, Node, file::Edit},
     inspect::{Finding, Observed, Severity},
 };
 
@@ -74,7 +74,8 @@ pub enum Form {
         is_removal: bool,
         presets: Vec<Preset>,
     },
-    RebootHosts,
+    /// Some of these hosts.
+    RebootHosts(Vec<HostName>),
     RebootCommand,
     /// The version, and a directory with its files.
     Upgrade,
@@ -160,7 +161,7 @@ impl Form {
             Self::Settings { is_removal, presets } => {
                 Request::typed(typed, *is_removal, presets.clone()).map(|request| Next::plan(super::Configure(request)))
             }
-            Self::RebootHosts => super::Reboot::of_hosts(typed).map(Next::plan),
+            Self::RebootHosts(known) => super::Reboot::of_hosts(typed, known).map(Next::plan),
             Self::RebootCommand => super::Reboot::with_command(typed).map(Next::plan),
             Self::Upgrade => super::Upgrade::typed(typed).map(Next::plan),
             Self::Workloads { rotate, choice } => rotate.choose(*choice, typed),

@@ -12,7 +12,7 @@ use super::{
     transition::{context, decided},
 };
 use crate::{
-    cluster::{BackupName, Cluster, HostName, Node},
+    cluster::{BackupName, Cluster, HostName, Node, unknown_host},
     engine::{About, Phase},
     inspect::{Checked, Code, Finding, Severity},
     lang::some_of,
@@ -71,10 +71,27 @@ pub(super) fn adopt_findings(checked: &mut Checked, findings: Vec<Finding>) -> b
     is_possible
 }
 
+/// The hosts of a range as the wizard prints it: `node01-03`, or `ip-10-0-0-1..3`. All of them must exist.
+fn range(word: &str, known: &[HostName]) -> Option<Vec<HostName>> {
+    let (first, end) = word.rsplit_once("..").or_else(|| word.rsplit_once('-'))?;
+    let stem = first.trim_end_matches(|c: char| c.is_ascii_digit());
+    let (start, width) = (first[stem.len()..].parse::<u32>().ok()?, first.len() - stem.len());
+    let numbers = (start..=end.parse().ok()?).take(known.len() + 1);
+    let hosts: Vec<_> = numbers.map(|number| HostName::new(format!("{stem}{number:0width$}"))).collect();
+    (!hosts.is_empty() && hosts.iter().all(|host| known.contains(host))).then_some(hosts)
+}
+
 impl Reboot {
-    /// Reads host names that are separated by spaces.
-    pub(super) fn of_hosts(typed: &str) -> Result<Self, String> {
-        let hosts: Vec<_> = typed.split([' ', ',']).filter(|word| !word.is_empty()).map(HostName::new).collect();
+    /// Reads host names and ranges that are separated by spaces or commas.
+    pub(super) fn of_hosts(typed: &str, known: &[HostName]) -> Result<Self, String> {
+        let mut hosts = Vec::new();
+        for word in typed.split([' ', ',']).filter(|word| !word.is_empty()) {
+            let named = known.iter().find(|host| host.as_str() == word).map(|host| vec![host.clone()]);
+            let unknown = || unknown_host(word, &known.iter().map(ToString::to_string).collect::<Vec<_>>());
+            hosts.extend(named.or_else(|| range(word, known)).ok_or_else(unknown)?);
+        }
+        hosts.sort();
+        hosts.dedup();
         if hosts.is_empty() {
             return Err(tr!("Enter the names of the hosts, such as: node01 node02"));
         }
@@ -119,9 +136,10 @@ impl Procedure for Reboot {
     fn offer(&self, now: &Situation) -> Offer {
         let way = |title, next| Way { title, note: String::new(), next };
         let ask = |form, proposal: &str| Next::Ask { form, proposal: proposal.into() };
+        let hosts = now.cluster.hosts().map(|node| node.name.clone()).collect();
         let ways = vec![
             way(trs!("Reboot all hosts"), Next::plan(Self::default())),
-            way(trs!("Reboot some hosts"), ask(Form::RebootHosts, "")),
+            way(trs!("Reboot some hosts"), ask(Form::RebootHosts(hosts), "")),
             way(trs!("Patch and reboot all hosts"), ask(Form::RebootCommand, "apt-get update && apt-get -y upgrade")),
             Upgrade::way(now),
         ];
@@ -150,5 +168,23 @@ impl Procedure for Reboot {
 
     fn reversal(&self, _: &Cluster) -> Option<Reversal> {
         Some(Reversal::none(trs!("reboots and patches cannot be rolled back")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wizard_reads_the_ranges_that_it_prints() {
+        let known = ["node01", "node02", "node03", "ip-1-9", "ip-1-10", "m1", "m2", "m1-2"].map(HostName::new);
+        let read = |typed| Reboot::of_hosts(typed, &known).map(|reboot| some_of(&reboot.0.hosts));
+        assert_eq!(read("node01-03"), read("node01, node02 node03"));
+        assert_eq!(read("ip-1-9..10"), read("ip-1-9 ip-1-10"));
+        assert_eq!(read("m1-2").unwrap(), "m1-2");
+        assert!(read("node02-03").is_ok());
+        for wrong in ["node01-04", "node03-01", "node01-4000000000", "node1"] {
+            assert!(read(wrong).unwrap_err().contains(wrong));
+        }
     }
 }

@@ -213,7 +213,7 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
             },
             Field::Form(Form::Sans { is_removal: false }) => tr!("Names or addresses to add:"),
             Field::Form(Form::Sans { is_removal: true }) => tr!("Names or addresses to remove:"),
-            Field::Form(Form::RebootHosts) => tr!("Hosts to reboot:"),
+            Field::Form(Form::RebootHosts(_)) => tr!("Hosts to reboot:"),
             Field::Form(Form::RebootCommand) => tr!("Command to run before each reboot:"),
             Field::Form(Form::Upgrade) => tr!("Version, and a directory with its files if needed:"),
             Field::Form(Form::Settings { is_removal: false, .. }) => tr!("Settings, as COMPONENT.NAME=VALUE:"),

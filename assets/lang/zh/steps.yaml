@@ -1308,6 +1308,7 @@
 "Add --snapshot FILE with that backup after the version. This machine keeps its backups in {dir}.": "在版本号后加上 --snapshot FILE 指定该备份。本机的备份保存在 {dir}。"
 "Remove or change that setting with `banister config unset` or `banister config set`, then run again. Nothing has restarted.": "用 `banister config unset` 或 `banister config set` 删除或修改该设置，然后重新运行。尚未重启任何组件。"
 "A manifest on this host has just changed, and kubelet can still be replacing its pod. Repeat the command in a minute. If the problem remains: {fix}": "该主机上的清单刚刚发生变更，kubelet 可能仍在替换对应的 Pod。一分钟后重新执行该命令。如果问题仍然存在：{fix}"
+"`banister reboot` was working on this host, so it may still be rebooting. Repeat the command in a minute. If the problem remains: {fix}": "`banister reboot` 之前正在处理该主机，它可能仍在重启。一分钟后重新执行该命令。如果问题仍然存在：{fix}"
 "An interrupted run was restarting this host's components. Repeat the command in a minute. If they do not recover, the host rolls them back by itself.": "中断的任务当时正在重启该主机的组件。一分钟后再次执行该命令。如果组件没有恢复，主机会自行回滚。"
 "Kubernetes {to} replaces the pods of all StatefulSets that an earlier version has created": "Kubernetes {to} 会替换由较早版本创建的所有 StatefulSet 的 Pod"
 "It ignores their disruption budgets, and the data in their emptyDir volumes is lost.": "该过程不受中断预算约束，emptyDir 卷中的数据会丢失。"

@@ -4,6 +4,7 @@ mod findings;
 mod judge;
 mod maintenance;
 mod read;
+mod rebooting;
 mod tenants;
 
 pub use findings::unchosen;

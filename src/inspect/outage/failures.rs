@@ -3,7 +3,7 @@
 use super::{
     LogLine,
     format::{Entry, JournalLine, Level, unwrap},
-    line::has_failed,
+    line::{CANNOT_RUN, KubeletSays, has_failed},
     quote::JOURNAL,
 };
 use crate::{
@@ -100,8 +100,20 @@ async fn of_pod(
         let line = LogLine::in_container(log)?;
         Some(FailedStart { name: container.pod.clone(), restarter: Restarter::Kubelet, mark, line })
     });
-    let kubelet = if is_running { None } else { of_unit(host, &layout.kube.kubelet_unit()).await? };
-    Ok(own.into_iter().chain(kubelet).collect())
+    if is_running {
+        return Ok(Vec::from_iter(own));
+    }
+    let unit = layout.kube.kubelet_unit();
+    let (kubelet, journal) = tokio::try_join!(of_unit(host, &unit), host.unit_log(&unit, JOURNAL))?;
+    Ok(own.into_iter().chain(of_runtime(&container.pod, &journal)).chain(kubelet).collect())
+}
+
+/// A container whose command the runtime could not execute has no log, so only kubelet's journal shows the failure.
+fn of_runtime(pod: &str, journal: &str) -> Option<FailedStart> {
+    journal.lines().rev().filter(|line| line.contains(CANNOT_RUN)).find_map(|mark| {
+        let line = KubeletSays::about(pod, pod.as_ref(), mark).error?;
+        Some(FailedStart { name: pod.to_owned(), restarter: Restarter::Kubelet, mark: mark.to_owned(), line })
+    })
 }
 
 async fn of_unit(host: HostReader<'_>, unit: &str) -> Result<Option<FailedStart>, RemoteError> {

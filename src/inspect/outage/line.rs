@@ -132,6 +132,9 @@ pub(super) struct KubeletSays {
     pub error: Option<LogLine>,
 }
 
+/// kubelet's reason for a container whose process the runtime could not start.
+pub(super) const CANNOT_RUN: &str = "RunContainerError";
+
 impl KubeletSays {
     pub fn about(pod: &str, manifest: &Path, journal: &str) -> Self {
         let manifest = manifest.display();

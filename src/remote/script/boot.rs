@@ -56,8 +56,10 @@ pub enum BootFault {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Boot {
-    /// The round and the time of the last shutdown by banister, if the host has booted since.
-    rebooted: Option<(i64, i64)>,
+    /// When banister last began to shut the host down, by the host's clock.
+    pub shut_down: Option<i64>,
+    /// The round of that shutdown, if the host has booted since.
+    rebooted: Option<i64>,
     pub faults: Vec<BootFault>,
     pub updates: Vec<String>,
 }
@@ -65,7 +67,7 @@ pub struct Boot {
 impl Boot {
     /// When the host began its shutdown in this round, by its own clock. `None` unless it has booted since.
     pub fn rebooted_in(&self, round: i64) -> Option<i64> {
-        self.rebooted.filter(|(own, _)| *own == round).map(|(_, time)| time)
+        self.shut_down.filter(|_| self.rebooted == Some(round))
     }
 
     /// `None` if the output is incomplete.
@@ -89,8 +91,9 @@ impl Boot {
                     match (key, &value.split(' ').collect::<Vec<_>>()[..]) {
                         ("boot", _) => id.clone_from(&value),
                         ("update", _) => boot.updates.push(value.clone()),
-                        ("record", [round, last, time]) if *last != id => {
-                            boot.rebooted = round.parse().ok().zip(time.parse().ok());
+                        ("record", [round, last, time]) => {
+                            boot.shut_down = time.parse().ok();
+                            boot.rebooted = round.parse().ok().filter(|_| *last != id);
                         }
                         _ => {}
                     }

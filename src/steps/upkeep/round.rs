@@ -59,7 +59,7 @@ pub fn command(text: &str) -> Result<String, String> {
 }
 
 fn words(command: &str) -> impl Iterator<Item = &str> {
-    command.split(|c: char| c.is_whitespace() || ";&|/(".contains(c))
+    command.split(|c: char| c.is_whitespace() || ";&|/()'\"`".contains(c))
 }
 
 impl Request {

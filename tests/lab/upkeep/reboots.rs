@@ -1,7 +1,12 @@
 //! The parts of the stories that reboot hosts.
 
+use std::time::Duration;
+
 use super::workload;
-use crate::identity::{client::Client, story::Story};
+use crate::{
+    hosts::wait_for,
+    identity::{client::Client, story::Story},
+};
 
 const REBOOT: [&str; 1] = ["reboot"];
 
@@ -36,7 +41,12 @@ fn all_reboot_once(story: &Story, is_killed: bool) {
             let is_down = |line: &str| line.contains("reboot.master") && line.contains("is shutting down");
             assert_eq!(story.until(&REBOOT, &run, is_down).code, None);
         }
-        story.run_with(&REBOOT, &run).with_code(0);
+        let ran = wait_for("the end of a reboot", Duration::from_mins(5), || {
+            let ran = story.run_with(&REBOOT, &run);
+            let is_early = is_killed && ran.code == Some(4) && ran.said.contains("may still be rebooting");
+            if is_early { Err(ran.last()) } else { Ok(ran) }
+        });
+        ran.with_code(0);
     });
     assert!(boots(story).iter().zip(&before).all(|(now, old)| now != old));
     for host in story.lab.masters.iter().chain(&story.lab.workers) {

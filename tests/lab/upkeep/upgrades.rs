@@ -77,7 +77,8 @@ pub fn a_first_master_that_fails_is_rolled_back(story: &Story) {
     let from = story.lab.lab(["release", "1.34", "--files-only"]);
     let (ctr, image) = ("ctr -n k8s.io images", "registry.k8s.io/kube-apiserver:v1.34.3");
     story.lab.on("master01", &format!("{ctr} tag $({ctr} ls -q | grep -m1 /kube-scheduler:) {image}"));
-    story.run_with(&UPGRADE, &["1.34.3", "--from", from.trim()]).with_code(1).saying("rolled back");
+    let ran = story.run_with(&UPGRADE, &["1.34.3", "--from", from.trim()]).with_code(1);
+    ran.saying("kube-apiserver fails to start").saying("executable file not found").saying("rolled back");
     story.lab.on("master01", &format!("{ctr} rm {image}"));
     assert_runs(story, "1.33.4");
 }

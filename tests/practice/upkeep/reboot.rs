@@ -1,6 +1,6 @@
 //! `banister reboot`.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
 use banister::{
     cluster::{Evictions, HostName},
@@ -127,4 +127,16 @@ async fn another_machine_continues_a_killed_run_without_a_second_reboot() {
         assert_rebooted_once(&outage, &when);
         assert_eq!(held(&outage), [""; 0], "{when}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_master_that_a_killed_run_was_rebooting_gets_the_advice_to_wait() {
+    let mut outage = cluster("reboot");
+    outage.kill = Some(Kill::After("and reboot"));
+    outage.run_all(of("master02")).await;
+    outage.strike(&["master02", "node01"], |host| Fault::HostDown { host });
+    let checked = Box::pin(outage.session().check()).await;
+    let waits = checked.observed.findings.iter().filter(|one| one.fix.contains("may still be rebooting"));
+    let hosts: BTreeSet<_> = waits.filter_map(|one| one.host.as_ref()).map(HostName::as_str).collect();
+    assert_eq!(hosts, ["master02"].into());
 }
