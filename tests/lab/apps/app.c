@@ -10,7 +10,8 @@
 #include <sys/sendfile.h>
 #include <unistd.h>
 
-static void leave(int number) { (void)number; _exit(0); }
+/* With code 0, the Job would report that its work is complete. */
+static void leave(int number) { _exit(128 + number); }
 
 static int serve(int port) {
   struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
