@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Code, Finding, HostSeen, Modified, Observed, Runs, kubeadm::KubeletSettings};
+use super::{Code, Component, Finding, HostSeen, Modified, Observed, Runs, kubeadm::KubeletSettings, read_unit};
 use crate::{
     cluster::{Cluster, HostName, Node, Role},
     remote::{
@@ -103,6 +103,17 @@ impl BootCheck {
         Ok(faults.iter().map(|fault| fault.finding(&self.host)).collect())
     }
 
+    /// etcd ignores `--initial-cluster` and its relatives while it has data. So installers and banister change them without a restart.
+    async fn has_only_new_bootstrap_flags(&self, remote: &Reader, running: &Component) -> Result<bool, RemoteError> {
+        let (Program::Etcd, Runs::Unit(unit), None) = (running.program, &running.runs, running.config_file()) else {
+            return Ok(false);
+        };
+        let Some(next) = read_unit(remote, &self.host, Program::Etcd, unit).await? else { return Ok(false) };
+        let names = running.flags.keys().chain(next.flags.keys());
+        let mut changed = names.filter(|name| running.flag(name) != next.flag(name)).peekable();
+        Ok(changed.peek().is_some() && changed.all(|name| name.starts_with("initial-cluster")))
+    }
+
     /// The blockers for the files that a running component has never started with.
     pub async fn untested_files(&self, remote: &Reader, seen: &HostSeen) -> Result<Vec<Finding>, RemoteError> {
         let mut findings = Vec::new();
@@ -112,7 +123,10 @@ impl BootCheck {
             let source = component.source.as_ref().filter(|_| is_unit).map(|source| source.path().to_owned());
             let paths: Vec<_> = source.into_iter().chain(component.file("config")).collect();
             let states = if paths.is_empty() { Vec::new() } else { remote.on(&self.host).stat_all(paths).await? };
-            let changed = states.iter().find(|file| seen.modified_since_start(file, component) == Modified::Yes);
+            let mut changed = states.iter().find(|file| seen.modified_since_start(file, component) == Modified::Yes);
+            if changed.is_some() && self.has_only_new_bootstrap_flags(remote, component).await? {
+                changed = None;
+            }
             let Some(path) = changed.map(|file| &file.path).or_else(|| seen.file_not_loaded(component.program)) else {
                 continue;
             };

@@ -29,6 +29,14 @@ pub fn hosts_that_would_not_return_are_refused(story: &Story) {
     assert_eq!(boots(story), before);
 }
 
+/// kubespray itself has changed `ETCD_INITIAL_CLUSTER_STATE` since etcd started, which must not block a reboot.
+pub fn only_an_edit_that_etcd_would_use_is_refused(story: &Story) {
+    story.lab.on("master01", "echo ETCD_MAX_WALS=7 >>/etc/etcd.env");
+    story.run(&REBOOT).with_code(4).saying("/etc/etcd.env has changed");
+    story.lab.on("master01", "sed -i /MAX_WALS=7/d /etc/etcd.env");
+    all_reboot(story);
+}
+
 /// Reboots all hosts. With `is_killed`, banister is killed while the first master goes down, and the command is repeated.
 fn all_reboot_once(story: &Story, is_killed: bool) {
     let before = boots(story);

@@ -64,21 +64,21 @@ fn with_dnf_and_external_etcd() {
     tell("--kubeadm --kubernetes 1.33 --external-etcd --masters 1 --bare 0 --workers 1", &all);
 }
 
-fn of_installer(layout: &str) {
-    let all = [part("upgrade", upgrades::the_installer_keeps_the_upgrade), WORKLOAD, REBOOT];
+fn of_installer(layout: &str, reboot: Part) {
+    let all = [part("upgrade", upgrades::the_installer_keeps_the_upgrade), WORKLOAD, reboot];
     tell(&format!("{layout} --masters 1 --bare 0 --workers 1"), &all);
 }
 
 #[test]
 #[ignore = "on request"]
 fn on_kubespray() {
-    of_installer("--kubespray");
+    of_installer("--kubespray", part("reboot", reboots::only_an_edit_that_etcd_would_use_is_refused));
 }
 
 #[test]
 #[ignore = "on request"]
 fn on_kubeasz() {
-    of_installer("--kubeasz");
+    of_installer("--kubeasz", REBOOT);
 }
 
 #[test]
