@@ -4,7 +4,7 @@ use std::{collections::HashSet, future::pending, time::Duration};
 
 use futures::{
     FutureExt as _, StreamExt as _,
-    future::{OptionFuture, join4},
+    future::{OptionFuture, join3, join4},
 };
 
 use super::{
@@ -77,8 +77,8 @@ pub async fn preflight(
         (nodes, Box::pin(OptionFuture::from(further)).await.unwrap_or_default())
     };
     let unready = Box::pin(ApiState::read_unready(remote, &apiservers, give_up.clone()));
-    let (hosts, etcd, (nodes, (leaders, endpoints, pending, stored)), unready) =
-        tokio::join!(inspect_hosts(cluster, remote, progress), etcd, Box::pin(nodes), unready);
+    let (hosts, (etcd, (nodes, (leaders, endpoints, pending, stored)), unready)) =
+        with_hosts(cluster, remote, progress, Box::pin(join3(etcd, nodes, unready))).await;
     let mut observed = Observed {
         backup: None,
         live: None,
@@ -133,6 +133,22 @@ pub async fn preflight(
     observed.findings.splice(at..at, blockers);
     super::split::report_replaced_ca(cluster, &mut observed);
     observed
+}
+
+/// Reads the hosts while the `requests` run. Many workers have to wait for those, because they keep this machine so busy that
+/// the requests would time out.
+async fn with_hosts<T>(
+    cluster: &Cluster,
+    remote: &Reader,
+    progress: &(dyn Fn(&HostName) + Sync),
+    requests: impl Future<Output = T>,
+) -> (Vec<HostObserved>, T) {
+    let hosts = inspect_hosts(cluster, remote, progress);
+    if cluster.workers.len() <= SIDE_BY_SIDE {
+        return tokio::join!(hosts, requests);
+    }
+    let answers = requests.await;
+    (hosts.await, answers)
 }
 
 /// Notes on each existing master whether its administrator's kubeconfig is missing or invalid.
