@@ -18,13 +18,15 @@ use super::ActionError;
 use crate::{
     cluster::{HostName, quorum},
     remote::{
-        Do, Io, Op, Reader, RemoteError, SharedRemote, locked,
+        Do, Io, Look, Op, Reader, RemoteError, SharedRemote, locked,
         script::lock::{HELD, Holder, Lock, Over, PATH, parse},
     },
 };
 
 /// Seconds until a lock expires if it is not renewed.
 pub const LEASE: u32 = 60;
+
+const UPTIME: &str = "/proc/uptime";
 
 /// Time between two renewals.
 const RENEW: Duration = Duration::from_secs(15);
@@ -79,8 +81,18 @@ impl Claim {
 async fn read(reader: &Reader, host: &HostName) -> Result<Option<Lock>, ActionError> {
     let Some(text) = reader.on(host).text(Path::new(PATH)).await? else { return Ok(None) };
     // The lease counts from the boot of the host.
-    let uptime = reader.on(host).text(Path::new("/proc/uptime")).await?.unwrap_or_default();
+    let uptime = reader.on(host).text(Path::new(UPTIME)).await?.unwrap_or_default();
     Ok(Some(parse(&format!("{text}\nnow={}", uptime.split('.').next().unwrap_or_default()))))
+}
+
+/// The questions that [`active`] asks each host, for [`Reader::prepare`].
+pub fn looks() -> [Look; 2] {
+    [PATH, UPTIME].map(|path| Look::ReadFile { path: path.into() })
+}
+
+/// Whether this process holds a lock.
+pub fn is_own(Lock { holder, .. }: &Lock) -> bool {
+    holder.pid == std::process::id() && holder.machine == machine("self")
 }
 
 /// The lock of a run that is still working, on any of these hosts. It only reads, and ignores unreachable hosts.

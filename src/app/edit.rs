@@ -11,7 +11,7 @@ use std::{
 use crate::{
     app::session::Hosts,
     cluster::{
-        Cluster, HostName, Role,
+        Cluster, HostName, Node, Role,
         file::{self, Edit},
     },
     engine::plan::FileDiff,
@@ -103,6 +103,28 @@ pub fn save(change: &FileDiff) -> Result<(), String> {
         Ok(new.persist(path).map(drop)?)
     };
     replace().map_err(|why| tr!("{path}: {why}; check free space and permissions", path = file, why))
+}
+
+/// Deletes the entries of hosts whose removal is complete. Returns whether the file had any.
+pub fn forget(path: &Path, removed: &[Node]) -> Result<bool, String> {
+    let Ok(before) = fs::read_to_string(path) else { return Ok(false) };
+    let after =
+        removed.iter().fold(before.clone(), |text, node| Edit::without_removed(&text, &node.name).unwrap_or(text));
+    let staying = |text: &str| {
+        let cluster = file::parse(text, path, std::env::home_dir().as_deref()).ok()?;
+        Some(
+            cluster
+                .hosts()
+                .filter(|node| node.role != Role::Removed)
+                .map(|node| (node.name.clone(), node.address))
+                .collect::<Vec<_>>(),
+        )
+    };
+    if after == before || staying(&after) != staying(&before) {
+        return Ok(false);
+    }
+    save(&FileDiff { host: HostName::new(""), path: path.into(), before: Some(before), after, whole: None })?;
+    Ok(true)
 }
 
 /// Reverses [`save`].

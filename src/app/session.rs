@@ -12,7 +12,9 @@ use crate::{
     practice::Practice,
     procedures::Upgrade,
     procedures::{
-        self, Examination, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace, pending_change,
+        self, Examination, Goal, Masters, Prepared, RoutineLogs, RunLogDir, RunLogs, Task, Workplace,
+        history::{self, Fetched},
+        pending_change,
     },
     remote::{
         Asker, Attended, Reader, RemoteError, SharedRemote,
@@ -168,15 +170,30 @@ impl Session {
         let mut checked = check_with(&self.cluster, &self.reader(), silent, progress).await;
         let now = self.date.unwrap_or_else(jiff::Timestamp::now).as_second();
         let dir = self.home.backups(&self.cluster);
+        let reached = checked.cluster.masters.target().filter(|node| checked.observed.host(&node.name).is_some());
+        let fetched = self.fetch_history(reached.map(|node| node.name.clone()).collect()).await;
+        if let Some(backup) = fetched.as_ref().and_then(|fetched| fetched.backup.clone()) {
+            Arc::make_mut(&mut checked.observed).backup_elsewhere = Some(backup);
+        }
         Box::pin(checked.read_history(&dir, &self.reader())).await;
         checked.read_backups(&dir, Limits::default(), now);
         let last_run = crate::inspect::configuration::LastRun { name: self.last_run(), is_undo };
         Box::pin(checked.review_configuration(&self.reader(), self.record.as_deref(), last_run, now)).await;
-        checked.put_faults_first();
+        checked.order_by_consequence();
         Box::pin(Agenda::read(&checked, &self.reader(), &dir, None, &Tried::new())).await.recommend(&mut checked);
         Box::pin(checked.advise_waiting_for_reboots(&self.reader())).await;
         pending_change::name_preflight_blocker(&mut checked);
+        if let Some(fetched) = &fetched {
+            history::add_findings(&mut checked, fetched, &RunLogDir(self.home.run_logs(&self.cluster)));
+        }
         checked
+    }
+
+    /// Fetches the run logs of all operators from these masters. A practice cluster has none, because it is new each time.
+    pub(super) async fn fetch_history(&self, masters: Vec<HostName>) -> Option<Fetched> {
+        self.record.as_ref()?;
+        let (run_logs, backups) = (self.home.run_logs(&self.cluster), self.home.backups(&self.cluster));
+        Some(Box::pin(history::fetch(&masters, &self.reader(), &run_logs, &backups)).await)
     }
 
     /// The name of the newest run log.
@@ -244,11 +261,12 @@ impl Session {
 
     /// If the repair that the findings recommend would be blocked, they get the way forward of its blocker instead.
     pub async fn with_blockers_of_repair(&self, mut checked: Checked) -> Checked {
-        if !checked
-            .observed
-            .findings
-            .iter()
-            .any(|finding| finding.is_repairable() && !matches!(finding.subject, Some(Subject::File(_))))
+        if checked.observed.has_active_run()
+            || !checked
+                .observed
+                .findings
+                .iter()
+                .any(|finding| finding.is_repairable() && !matches!(finding.subject, Some(Subject::File(_))))
         {
             return checked;
         }
@@ -267,6 +285,9 @@ impl Session {
     pub async fn with_blockers_of_steps(&self, mut checked: Checked) -> Checked {
         let masters = &checked.cluster.masters;
         let has_kubelet = |node: &Node| checked.observed.host(&node.name).is_some_and(|seen| seen.kubelet.is_some());
+        if checked.observed.has_active_run() {
+            return checked;
+        }
         // Without Kubernetes, only the phases of etcd make sense.
         let changes_hosts = checked.cluster.changes_hosts();
         if !(changes_hosts || pending_change::is_recommended(&checked)) || !masters.keep.iter().any(has_kubelet) {

@@ -33,14 +33,53 @@ pub struct Listed {
     pub history: History,
     /// `None` if it was taken without an upload command.
     pub upload: Option<Upload>,
+    /// The operator who has taken it, as `user@host`, if the file is not on this machine.
+    pub taken_by: Option<String>,
     sha256: Option<String>,
 }
 
+/// The record of the newest backup that the masters keep.
+#[derive(Serialize, Deserialize)]
+struct SharedRecord {
+    operator: String,
+    /// The directory with the backups of all clusters on the operator's machine.
+    home: Option<PathBuf>,
+    path: PathBuf,
+    upload: Option<Upload>,
+    summary: Summary,
+}
+
 impl Listed {
+    /// Its record for the masters. `dir` is the directory in which [`list`] has found it.
+    pub fn to_shared(&self, operator: &str, dir: &Path) -> Vec<u8> {
+        let Self { path, summary, upload, .. } = self.clone();
+        let home = dir.parent().map(Path::to_owned);
+        let content = SharedRecord { operator: operator.to_owned(), home, path, upload, summary };
+        serde_json::to_vec(&Versioned { format: FORMAT, content }).unwrap_or_default()
+    }
+
+    /// The inverse of [`Self::to_shared`]. It is `None` for a backup of this machine, whose file may have been deleted since.
+    pub fn from_shared(json: &[u8], operator: &str, dir: &Path) -> Option<Self> {
+        let Versioned::<SharedRecord> { format, content } = serde_json::from_slice(json).ok()?;
+        let is_own = content.operator.rsplit('@').next() == operator.rsplit('@').next()
+            && content.home.as_deref() == dir.parent();
+        (format == FORMAT && !is_own).then(|| Self {
+            upload: content.upload,
+            taken_by: Some(content.operator),
+            ..Self::new(content.path, content.summary, None)
+        })
+    }
+
+    /// Its path, after the operator and the machine if it is elsewhere.
+    pub fn location(&self) -> String {
+        let machine = self.taken_by.as_ref().map(|operator| format!("{operator}:")).unwrap_or_default();
+        format!("{machine}{}", self.path.display())
+    }
+
     /// `sha256` is the checksum of the whole file.
     pub fn new(path: PathBuf, summary: Summary, sha256: Option<String>) -> Self {
         let history = summary.lineage.as_ref().map(|lineage| lineage.history.clone()).unwrap_or_default();
-        Self { path, summary, history, upload: None, sha256 }
+        Self { path, summary, history, upload: None, taken_by: None, sha256 }
     }
 
     pub fn point(&self) -> Point {

@@ -27,6 +27,10 @@ codes! {
     StepUnsafe = "step.unsafe",
     StepGuard = "step.guard",
 
+    RunActive = "run.active",
+    RunUnfinished = "run.unfinished",
+    RunHistoryUnreadable = "run.history-unreadable",
+
     RecoverSource = "recover.source",
     RecoverLoss = "recover.loss",
     RecoverNote = "recover.note",

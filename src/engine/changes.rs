@@ -46,9 +46,19 @@ pub(crate) fn edits(before: &str, after: &str) -> String {
     clean::text(&out)
 }
 
-/// Splits a line into words, each with the quote or space after it.
+/// Splits a line into words, each with the quote or space after it. The mask of a secret, which is in parentheses, is one word.
 fn words(line: &str) -> Vec<&str> {
-    line.trim_end_matches(['\r', '\n']).split_inclusive(['"', '\'', ' ', '\t']).collect()
+    const ENDS: [char; 4] = ['"', '\'', ' ', '\t'];
+    let mut rest = line.trim_end_matches(['\r', '\n']);
+    let mut words = Vec::new();
+    while !rest.is_empty() {
+        let mask =
+            rest.strip_prefix('(').and_then(|inside| inside.find(')')).filter(|length| *length < 40).unwrap_or(0);
+        let end = rest.match_indices(ENDS).find(|(at, _)| *at >= mask).map_or(rest.len(), |(at, _)| at + 1);
+        words.push(&rest[..end]);
+        rest = &rest[end..];
+    }
+    words
 }
 
 /// Shortens the words of a line that the other line has, too.
@@ -83,6 +93,12 @@ fn shortened(words: &[&str], before_change: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_changed_mask_stays_whole() {
+        let line = |length: usize| format!("    client-key-data: (secret, {length} characters)\n");
+        assert_eq!(edits(&line(1472), &line(1476)), format!("@@ -1 +1 @@\n-{}+{}", line(1472), line(1476)));
+    }
 
     #[test]
     fn only_edited_words_of_a_line_are_kept() {

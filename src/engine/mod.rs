@@ -23,6 +23,7 @@ mod remark;
 pub mod report;
 pub mod run;
 pub mod run_log;
+pub mod share;
 mod stages;
 pub mod step;
 pub mod texts;

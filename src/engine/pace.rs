@@ -3,7 +3,8 @@
 use clap::ValueEnum;
 
 /// The help texts are those of `--pace`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Pace {
     #[value(help = "Confirm each step")]
     Step,

@@ -22,8 +22,10 @@ pub struct Run {
     pub began: String,
     /// Time of the last record.
     pub ended: String,
-    /// Result of the run; `None` if the program went down before the end.
+    /// Result of the run; `None` if it is still running, or if the program went down before the end.
     pub end: Option<String>,
+    #[serde(rename = "running", skip_serializing_if = "std::ops::Not::not")]
+    pub is_running: bool,
     /// State of etcd in the preflight check.
     pub etcd: String,
     /// Findings of the preflight check.
@@ -177,7 +179,7 @@ impl Report {
                 out += "\n---\n\n";
             }
             out += &tr!(
-                "Rollback copies on the hosts: {stamp} in the backup directory. On this machine: {backups}.",
+                "Rollback copies on the hosts: {stamp} in the backup directory. This machine saves snapshots in {backups}.",
                 stamp = code(&run.stamp),
                 backups = code(&self.backups)
             );
@@ -210,8 +212,11 @@ impl Run {
             operator = text(&self.operator),
             ended = second(&self.ended),
             took = took(&self.began, &self.ended).map(|t| format!(", {t}")).unwrap_or_default(),
-            end =
-                text(self.end.as_deref().unwrap_or(trs!("interrupted: banister was killed, or its machine went down")))
+            end = text(match &self.end {
+                Some(end) => end,
+                None if self.is_running => trs!("still running"),
+                None => trs!("interrupted: banister was killed, or its machine went down"),
+            })
         );
         out.push('\n');
         if !self.etcd.is_empty() {
@@ -276,6 +281,9 @@ impl StepDone {
         if let Some(error) = &self.error {
             let back = if self.undone { trs!(" It was rolled back.") } else { "" };
             let _ = writeln!(out, "{}", tr!("**Failed:** {error}.{back}\n", error = text(error), back));
+        }
+        if self.milliseconds.is_none() {
+            *out += trs!("These actions were approved. Some of them may not have run.\n\n");
         }
         for act in &self.actions {
             let _ = writeln!(out, "- {}", text(act));

@@ -12,11 +12,12 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::step::Risk;
+use super::{Pace, step::Risk};
 use crate::{
     actions::UndoAction,
     guard::{Identity, Intended, Sighting},
     inspect::installer::Advice,
+    remote::script::history::LARGEST_LOG,
 };
 
 /// Format version. Readers accept this one and all older ones. Version 2 added [`Record::Lock`], version 3
@@ -99,6 +100,9 @@ pub enum Record {
         undo: Vec<UndoAction>,
         #[serde(default)]
         changes: Vec<ChangedFile>,
+        /// `None` without prompts, and before 0.3.0.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pace: Option<Pace>,
     },
     /// Written before [`Record::Intent`]: checksums of the things that the step or its undo changes. Repeated
     /// without `found` before an action writes content that it has only just made.
@@ -205,8 +209,14 @@ impl LogSink for File {
     }
 }
 
+/// Ends the copy of a run log that exceeds [`LARGEST_LOG`]. These lines make the copy count as damaged, so that no undo
+/// relies on it.
+const TOO_LARGE: &[u8] = b"The rest of this run log is too large for the masters.\nIt is on the machine that ran it.\n";
+
 #[derive(Debug)]
 pub struct RunLog {
+    /// What the masters get of it.
+    copy: Vec<u8>,
     sink: Box<dyn LogSink>,
     path: PathBuf,
     /// First write error. The file may end with half a line, so nothing may be written after it.
@@ -230,7 +240,11 @@ impl RunLog {
 
     /// Creates a run log on storage that is already open.
     pub fn on(sink: Box<dyn LogSink>, path: &Path) -> Self {
-        Self { sink, path: path.to_owned(), broken: None }
+        Self { copy: Vec::new(), sink, path: path.to_owned(), broken: None }
+    }
+
+    pub(super) fn copy(&self) -> &[u8] {
+        &self.copy
     }
 
     pub fn path(&self) -> &Path {
@@ -259,6 +273,10 @@ impl RunLog {
         }
         let written = self.sink.append(&text).map_err(|e| fail(e.to_string()));
         self.broken = written.as_ref().err().cloned();
+        if written.is_ok() && !self.copy.ends_with(TOO_LARGE) {
+            let fits = self.copy.len() + text.len() + TOO_LARGE.len() <= LARGEST_LOG;
+            self.copy.extend(if fits { &text } else { TOO_LARGE });
+        }
         written
     }
 
@@ -335,6 +353,19 @@ mod tests {
         assert_eq!(RunLog::read(&path).unwrap().len(), 1);
         std::fs::write(&path, format!("{}\n{whole}", &whole[..20])).unwrap();
         assert!(RunLog::read(&path).unwrap_err().to_string().contains("line 1"));
+    }
+
+    #[test]
+    fn the_copy_of_a_log_that_is_too_large_counts_as_damaged() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut run_log = RunLog::create(&dir.path().join("run.jsonl")).unwrap();
+        run_log.write(end(0)).unwrap();
+        run_log.write(Record::Task { text: "x".repeat(LARGEST_LOG) }).unwrap();
+        run_log.write(end(0)).unwrap();
+        let copy = dir.path().join("copy.jsonl");
+        std::fs::write(&copy, run_log.copy()).unwrap();
+        assert!(RunLog::read(&copy).unwrap_err().to_string().contains("line 2"));
+        assert_eq!(RunLog::salvage(&copy).len(), 1);
     }
 
     /// The file has one record of each kind.

@@ -435,6 +435,7 @@ mod tests {
             actions: Vec::new(),
             undo: actions(undo),
             changes: Vec::new(),
+            pace: None,
         }
     }
 

@@ -1,4 +1,4 @@
-//! The newest backup of a cluster on this machine, and whether it is too old.
+//! The newest backup of a cluster, and whether it is too old.
 
 use std::{cmp::Reverse, path::Path, sync::Arc};
 
@@ -62,7 +62,8 @@ impl Checked {
         let Self { cluster, observed, etcd: Some(etcd) } = &*self else { return };
         let Ok(members) = &observed.etcd else { return };
         let host = members.members.iter().filter(|one| one.in_quorum()).find_map(|one| one.host.as_ref());
-        let Some(host) = host.filter(|_| !self.find_backups(dir).is_empty()) else { return };
+        let has_backups = || observed.backup_elsewhere.is_some() || !self.find_backups(dir).is_empty();
+        let Some(host) = host.filter(|_| has_backups()) else { return };
         let reader = LiveReader { cluster, observed, remote, etcd };
         let (mut live, status) = tokio::join!(reader.read(members, host), etcd.own_status(host));
         // A backup may have been taken since the member list was read.
@@ -70,15 +71,29 @@ impl Checked {
         Arc::make_mut(&mut self.observed).live = Some(live);
     }
 
+    /// The backup of another machine, if it holds an earlier state of this cluster's data.
+    fn backup_elsewhere(&self, now: i64) -> Option<Listed> {
+        let backup = self.observed.backup_elsewhere.as_ref()?;
+        let summary = &backup.summary;
+        let is_continued = self.observed.live.as_ref().is_none_or(|live| {
+            live.point.continues(&backup.point()) && live.restored.is_none_or(|first| summary.revision >= first)
+        });
+        // With a clock that is far ahead, it would hide the age of all real backups.
+        let is_past = summary.taken.as_second() < now + 3600;
+        (is_continued && is_past && !summary.ca.is_disjoint(&self.observed.ca_keys())).then(|| backup.clone())
+    }
+
     /// Adds the newest trusted backup and its findings, in place of earlier ones.
     pub fn read_backups(&mut self, dir: &Path, limits: Limits, now: i64) {
         let mut all = self.find_backups(dir);
-        let live = self.observed.live.as_ref();
+        let live = self.observed.live.as_ref().filter(|_| !all.is_empty());
         let lineage = live.map(|live| live.lineage(&self.cluster.name, &all));
         all.retain(|listed| listed.summary.suspicion().is_none());
         let own = all.iter().find(|listed| {
             live.zip(lineage.as_ref()).is_none_or(|(live, lineage)| lineage.includes(&live.point, listed))
         });
+        let elsewhere = self.backup_elsewhere(now);
+        let own = elsewhere.iter().chain(own).max_by_key(|listed| listed.summary.taken);
         let mut found = match (lineage.and_then(|lineage| lineage.suspicion), own, all.first()) {
             (Some(why), ..) => Some(broken_history(&self.cluster, why, &all)),
             (None, Some(own), _) => too_old(own, limits, now).or_else(|| outdated(own, &self.observed, now)),
@@ -170,7 +185,7 @@ fn failed_upload(backup: &Listed) -> Option<Finding> {
     let finding = Finding::block(
         None,
         trs!("the upload of the newest backup failed or has not finished"),
-        trs!("If this machine is lost, that backup is lost with it."),
+        trs!("If the machine that has the backup is lost, the backup is lost with it."),
         trs!("Fix the error that the backup job has printed, then run the job again."),
     );
     Some(Finding { code: Code::BackupUploadFailed, severity: Severity::Warn, ..finding })

@@ -121,7 +121,14 @@ impl Finding {
     pub fn is_prominent(&self) -> bool {
         self.severity > Severity::Info
             || self.acknowledged.is_some()
+            || self.is_about_a_run()
+            || self.code == Code::RunHistoryUnreadable
             || matches!(self.code, Code::PodsRejected | Code::VersionUntested | Code::MasterUnfinished)
+    }
+
+    /// Whether it reports a run that is in progress or has ended early, which can explain all other findings.
+    pub fn is_about_a_run(&self) -> bool {
+        matches!(self.code, Code::RunActive | Code::RunUnfinished)
     }
 
     pub fn is_repairable(&self) -> bool {

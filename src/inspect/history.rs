@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeSet, net::IpAddr, path::Path};
 
 use super::{
-    CertOnDisk, Code, Finding, HostSeen, Observed, api_at,
+    Code, Finding, Observed, api_at,
     restore::{LocalSnapshot, kube_system_in, kube_system_of_json},
 };
 use crate::{
@@ -56,8 +56,7 @@ impl BackupSearch<'_> {
 
     /// The backups that have a CA of the reachable hosts, the newest first.
     pub fn find(&self) -> Vec<Listed> {
-        let files = self.observed.hosts.iter().flat_map(|host| &host.seen).flat_map(HostSeen::all_certificates);
-        let ca: BTreeSet<_> = files.flat_map(CertOnDisk::cas).map(|ca| ca.key_fingerprint.clone()).collect();
+        let ca = self.observed.ca_keys();
         self.with_ca(&if ca.is_empty() { self.remembered_ca().unwrap_or_default() } else { ca })
     }
 

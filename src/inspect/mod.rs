@@ -81,6 +81,7 @@ pub use integrity::DataDamage;
 pub use nodes::{NodeSeen, NodesLook, NodesSeen, Ready, api_at, apiservers, read_nodes};
 pub use observed::Observed;
 pub use output::{
+    condensed::condensed,
     json, overview, prometheus,
     show::{self, show},
 };

@@ -39,8 +39,10 @@ pub struct Observed {
     /// The tests of whether the cluster does its job.
     pub proof: super::function::Proof,
     pub last_restore: Option<LastRestore>,
-    /// The newest one on this machine, after [`Checked::read_backups`](super::Checked::read_backups).
+    /// The newest one on any machine, after [`Checked::read_backups`](super::Checked::read_backups).
     pub backup: Option<crate::backups::Listed>,
+    /// The newest one that the masters know of, if another machine has taken it.
+    pub backup_elsewhere: Option<crate::backups::Listed>,
     /// The history of the data in etcd. It is only read if there are backups to compare it with.
     pub live: Option<crate::backups::Live>,
     pub joining: joining::Joining,
@@ -188,6 +190,17 @@ impl Observed {
         let starts = !keeps_failing && !own.any(prevents_start) && certs.all(|cert| cert.valid_at(now));
         let has_new_ca = self.findings.iter().any(|finding| finding.code == Code::CaReplaced);
         if starts && (has_new_ca || !seen.facts.off_until_reboot.is_none()) { None } else { Some(starts) }
+    }
+
+    /// The fingerprints of the public keys of all CAs on the reachable hosts.
+    pub fn ca_keys(&self) -> std::collections::BTreeSet<String> {
+        let files = self.hosts.iter().flat_map(|host| &host.seen).flat_map(HostSeen::all_certificates);
+        files.flat_map(super::CertOnDisk::cas).map(|ca| ca.key_fingerprint.clone()).collect()
+    }
+
+    /// Whether another process holds the cluster lock.
+    pub fn has_active_run(&self) -> bool {
+        self.findings.iter().any(|finding| finding.code == Code::RunActive)
     }
 
     pub fn blocking(&self) -> Vec<Finding> {

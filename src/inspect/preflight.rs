@@ -81,6 +81,7 @@ pub async fn preflight(
         with_hosts(cluster, remote, progress, Box::pin(join3(etcd, nodes, unready))).await;
     let mut observed = Observed {
         backup: None,
+        backup_elsewhere: None,
         live: None,
         hosts: hosts.into(),
         etcd,

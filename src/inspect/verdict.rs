@@ -1,5 +1,7 @@
 //! Which findings mean that the cluster does not work.
 
+use std::collections::HashSet;
+
 use crate::{
     cluster::Role,
     inspect::{Checked, Code, Finding, Remedy, Severity, Subject},
@@ -55,13 +57,55 @@ pub fn may_pass(finding: &Finding) -> bool {
         || Code::OUTAGES.contains(&finding.code)
 }
 
+/// What a warning can lead to, the worst first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Consequence {
+    /// Something is broken already.
+    Fault,
+    /// Time alone, or a single failure, stops the cluster or loses its data.
+    Outage,
+    Other,
+    /// The cluster works the same with it.
+    Untidy,
+}
+
+fn consequence(code: Code) -> Consequence {
+    match code {
+        Code::ApiOneMaster
+        | Code::ApiClientsOneMaster
+        | Code::ApiserverOneEtcd
+        | Code::VirtualIpLastHolder
+        | Code::BalancerDown
+        | Code::BalancerMasterMissing
+        | Code::CertExpiresSoon
+        | Code::EtcdDatabaseFull
+        | Code::EtcdForceNewCluster
+        | Code::HostSpace
+        | Code::HostFirewallAtBoot
+        | Code::CaKeyLost
+        | Code::BackupNone
+        | Code::BackupOld
+        | Code::BackupOutdated
+        | Code::BackupUploadFailed => Consequence::Outage,
+        Code::HostMachineIdShared
+        | Code::HostNameShared
+        | Code::HostKernel
+        | Code::HostDrift
+        | Code::VersionUntested
+        | Code::ClusterOldEntry
+        | Code::NodeNotInFile => Consequence::Untidy,
+        _ => Consequence::Other,
+    }
+}
+
 impl Checked {
-    /// Of the warnings, those about a fault come before those about a risk.
-    pub fn put_faults_first(&mut self) {
-        let faults: Vec<_> = problems(self).into_iter().cloned().collect();
+    /// Orders the warnings by their consequences. Blockers keep their order, in which causes come first.
+    pub fn order_by_consequence(&mut self) {
+        let faults: HashSet<_> = problems(self).into_iter().map(|one| (one.code, one.host.clone())).collect();
         let findings = &mut std::sync::Arc::make_mut(&mut self.observed).findings;
         findings.sort_by_cached_key(|one| {
-            (std::cmp::Reverse(one.severity), one.severity == Severity::Warn && !faults.contains(one))
+            let is_fault = one.severity != Severity::Warn || faults.contains(&(one.code, one.host.clone()));
+            (std::cmp::Reverse(one.severity), if is_fault { Consequence::Fault } else { consequence(one.code) })
         });
     }
 }

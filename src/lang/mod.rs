@@ -28,6 +28,7 @@ mod closest;
 mod hidden;
 mod list;
 mod placeholders;
+mod ranges;
 mod translate;
 mod wrap;
 
@@ -38,5 +39,6 @@ pub use closest::closest;
 pub use hidden::is_hidden;
 pub use list::{listed, some_of};
 pub use placeholders::fill;
+pub use ranges::ranges;
 pub use translate::{CHINESE, Lang, choose, current, lookup, plural, words};
 pub use wrap::wrap_options;

@@ -106,6 +106,8 @@ pub struct Host {
     pub full: Option<u64>,
     /// Files as they were before a fault changed them; `None` for files that did not exist.
     pub before: BTreeMap<PathBuf, Option<Entry>>,
+    /// The files of banister's [history](crate::remote::script::history), by their names.
+    pub history: BTreeMap<String, Vec<u8>>,
     next_pid: u32,
 }
 
@@ -142,6 +144,7 @@ impl Host {
             slow_dirs: Vec::new(),
             full: None,
             before: BTreeMap::new(),
+            history: BTreeMap::new(),
             next_pid: first_pid,
         }
     }

@@ -322,7 +322,8 @@ impl Remote for Practice {
         let work = async {
             self.shared.clock().sleep(slow).await;
             self.wait_until_up(host, op, deadline).await?;
-            let breaks = self.breaks(host);
+            // The history is written in the background, so counting it would make the fault's position random.
+            let breaks = !matches!(op, Op::Put(crate::remote::Put::KeepHistory { .. })) && self.breaks(host);
             let done = self.perform_with_hook(host, op, &mut io).await?;
             // If the host froze or went down during the operation, the answer does not arrive.
             self.wait_until_up(host, op, deadline).await?;

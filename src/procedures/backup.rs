@@ -102,7 +102,7 @@ impl Procedure for BackUp {
     fn examine<'a>(&'a self, checked: &'a mut Checked, _: &'a Workplace) -> BoxFuture<'a, Examination> {
         Box::pin(async move {
             checked.compare_data().await;
-            Examination::default()
+            Examination { conclusion: Some(tr!("the backup is saved and verified")), ..Examination::default() }
         })
     }
 

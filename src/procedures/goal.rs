@@ -62,7 +62,47 @@ procedures! {
     Recover,
 }
 
+/// The group of an action in the menu, in the order of the groups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Purpose {
+    Recovery,
+    Masters,
+    Certificates,
+    Settings,
+    Maintenance,
+}
+
+impl Purpose {
+    pub fn title(self) -> &'static str {
+        match self {
+            Self::Recovery => trs!("Recovery"),
+            Self::Masters => trs!("Masters"),
+            Self::Certificates => trs!("Certificates"),
+            Self::Settings => trs!("Settings"),
+            Self::Maintenance => trs!("Maintenance"),
+        }
+    }
+}
+
 impl Goal {
+    pub(super) fn purpose(&self) -> Purpose {
+        match self {
+            Self::Rollback(_)
+            | Self::Restore(_)
+            | Self::Repair(_)
+            | Self::Rebuild(_)
+            | Self::FollowAddresses(_)
+            | Self::Refresh(_)
+            | Self::Recover(_) => Purpose::Recovery,
+            Self::Masters(_) => Purpose::Masters,
+            Self::Renew(_) | Self::Sans(_) | Self::Extend(_) | Self::Rotate(_) => Purpose::Certificates,
+            Self::Configure(_) | Self::Adopt(_) | Self::Encrypt(_) => Purpose::Settings,
+            Self::Defrag(_) | Self::BackUp(_) | Self::VerifyBackup(_) | Self::Reboot(_) | Self::Upgrade(_) => {
+                Purpose::Maintenance
+            }
+        }
+    }
+
     /// The procedure that has created a backup directory.
     pub(super) fn of_backup(name: &str) -> Self {
         Self::of_known_backup(name).unwrap_or_default()

@@ -57,7 +57,7 @@ pub use defrag::Defrag;
 pub use encrypt::Encrypt;
 pub use examination::Examination;
 pub use extend::Extend;
-pub use goal::Goal;
+pub use goal::{Goal, Purpose};
 pub use list::Steps;
 pub use masters::Masters;
 pub use named_change::NamedChange;

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{Goal, Listing, Masters, Procedure, edits, history::Summary};
+use super::{Goal, Listing, Masters, Procedure, Purpose, edits, history::Summary};
 use crate::{
     change::settings::{Preset, Request},
     cluster::{Cluster, HostName, Node, file::Edit},
@@ -20,6 +20,15 @@ pub struct Situation<'a> {
 }
 
 /// A line of the menu.
+#[derive(Debug, Clone)]
+pub struct MenuLine {
+    pub offer: Offer,
+    pub purpose: Purpose,
+    /// The ID of its procedure, which a search also finds.
+    pub id: &'static str,
+}
+
+/// An action, and whether it is possible now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Offer {
     pub title: &'static str,
@@ -194,16 +203,32 @@ impl ActionJson {
 
 impl Situation<'_> {
     /// The edits of the cluster file, then the procedures. An action is listed even if it is blocked, so no digit changes.
-    pub fn menu(&self) -> Vec<Offer> {
+    pub fn menu(&self) -> Vec<MenuLine> {
         let goals = Goal::all();
-        let edits = goals.iter().flat_map(|goal| goal.edits(self));
+        let edits = goals.iter().flat_map(|goal| goal.edits(self).into_iter().map(move |offer| (goal, offer)));
         let listed = goals.iter().filter(|goal| goal.profile().listing == Listing::Always);
-        let lines = listed.filter_map(|goal| match goal {
+        let procedures = listed.filter_map(|goal| match goal {
             Goal::Recover(_) => None,
-            Goal::Restore(_) => Some(self.restore_or_recover(goal.offer(self))),
-            _ => Some(goal.offer(self)),
+            Goal::Restore(_) => Some((goal, self.restore_or_recover(goal.offer(self)))),
+            _ => Some((goal, goal.offer(self))),
         });
-        edits.chain(lines).collect()
+        let line = |(goal, offer): (&Goal, Offer)| MenuLine {
+            offer: self.unless_running(offer),
+            purpose: goal.purpose(),
+            id: goal.id(),
+        };
+        edits.chain(procedures).map(line).collect()
+    }
+
+    /// Nothing is recommended while another run is changing the cluster.
+    fn unless_running(&self, Offer { title, verdict }: Offer) -> Offer {
+        let verdict = match verdict {
+            Verdict::Recommended { next, .. } if self.observed.has_active_run() => {
+                Verdict::Possible { note: tr!("wait: another run is in progress"), next }
+            }
+            verdict => verdict,
+        };
+        Offer { title, verdict }
     }
 
     /// These two share a line: a restore is for an etcd that has failed, and a recovery needs one that works.

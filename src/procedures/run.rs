@@ -9,15 +9,19 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::{
     Examination, Goal, Nature, RunLogs, Steps, backup_dir, catalog,
-    history::{Continued, History},
+    history::{Continued, History, run_id},
     local_dir,
 };
 use crate::{
     actions::{Lease, lock::Claim},
-    cluster::HostName,
+    cluster::{HostName, Node},
     engine::{
         Advisor, Answers, Engine, Event, Forecast, Operator, Phase, PhasedStep, Prospect, Rehearsal, RunLog,
-        phase::up_to, rehearse, run_log::Record, undo::Begun,
+        phase::up_to,
+        rehearse,
+        run_log::Record,
+        share::{Shares, Sharing},
+        undo::Begun,
     },
     guard::{Guard, Identity, Ledger, Mandate},
     inspect::{Checked, Finding, Observed, Severity},
@@ -76,6 +80,8 @@ pub struct Prepared {
     pub conclusion: Option<String>,
     /// What the run does, if that is more exact than the procedure's headline.
     pub title: Option<String>,
+    /// For an undo on a cluster with several operators: the change, its operators and its start.
+    pub shared_undo: Option<String>,
     goal: Goal,
     lock_hosts: Vec<HostName>,
     workplace: Workplace,
@@ -91,6 +97,8 @@ pub struct Prepared {
     has_all_phases: bool,
     /// Whether it is the undo of a change whose rollback copies are pruned.
     lacks_copies: bool,
+    /// The name of the run log is added when the run starts.
+    shares: Shares,
 }
 
 /// Creates the steps of a task from the results of the preflight check. Changes nothing.
@@ -126,6 +134,9 @@ pub async fn prepare(
     let runs = runs.filter(|_| objection.is_none());
     let Continued { mut ledger, earlier } =
         runs.map(|runs| runs.load(&*workplace.run_logs)).transpose()?.unwrap_or_default();
+    let shared_undo = runs.filter(|_| procedure.is_undo() && mistaken.is_none() && !earlier.is_empty());
+    let shared_undo =
+        shared_undo.and_then(|runs| runs.undo_title(&cluster)).filter(|_| history.has_others_than(&operator_name()));
     if let Some(foreign) = mistaken {
         ledger.is_foreign(foreign.why.clone());
     }
@@ -150,14 +161,27 @@ pub async fn prepare(
         if task.stop_after.is_none() { examination.forecast(&cx, ends_with_canary(task)) } else { Forecast::default() };
     let advisor = super::inventory::advisor(task, &cx, &steps);
     let lock_hosts = if examination.precedes_restore { &task.goal } else { procedure }.lock_hosts(&cx);
+    let stays =
+        |host: &&HostName| cx.cluster.removed_hosts().all(|old| old.name != **host) && cx.observed.host(host).is_some();
+    let shares = Shares {
+        remote: workplace.remote.clone(),
+        masters: lock_hosts.iter().filter(stays).cloned().collect(),
+        name: None,
+        earlier: history.recent_logs(),
+        follows_interruption: history.is_interrupted(),
+        backups: workplace.backups.clone(),
+        operator: operator_name(),
+    };
     Ok(Prepared {
+        shares,
         cx,
         steps,
         must_be_off,
         then,
         forecast,
         conclusion: examination.conclusion.clone(),
-        title: examination.title.clone(),
+        title: shared_undo.clone().or_else(|| examination.title.clone()),
+        shared_undo,
         goal: procedure.clone(),
         lock_hosts,
         workplace,
@@ -231,6 +255,12 @@ impl Prepared {
         self.forecast.steps()
     }
 
+    /// The hosts that are no longer part of the cluster once this run has succeeded.
+    pub fn removed_hosts(&self) -> Vec<Node> {
+        let removes = matches!(self.goal, Goal::Masters(_)) && self.has_all_phases && self.then.is_none();
+        self.cx.cluster.removed_hosts().filter(|_| removes).cloned().collect()
+    }
+
     /// Everything that blocks the run before its first change.
     pub async fn blockers(&self) -> Vec<Finding> {
         let mut blockers = crate::engine::blockers_at_start(&self.steps).await;
@@ -283,7 +313,7 @@ impl Prepared {
     ) -> Result<Engine, String> {
         let cx = &self.cx;
         let remote = &self.workplace.remote;
-        let name = format!("{}-{}.jsonl", self.workplace.now().strftime("%Y%m%dT%H%M%S%.3fZ"), std::process::id());
+        let name = self.workplace.run_logs.next_name(self.workplace.now());
         let guard = self.guard();
         // While a repair only waits, more can fail because of the fault. Its next check reports that.
         if self.goal.is_routine() || self.steps.iter().all(|step| *step.about() == repair::verify::ABOUT) {
@@ -298,7 +328,8 @@ impl Prepared {
             operator,
             events,
             run_log: self.start_run_log(&name)?,
-            lock: self.lease(&format!("{} {name}", cx.cluster.name)),
+            lock: self.lease(&run_id(&cx.cluster, &name, &self.goal)),
+            sharing: Sharing::new(Shares { name: (!self.goal.is_routine()).then_some(name), ..self.shares.clone() }),
             stop,
             earlier: self.earlier.clone(),
             mark: self.goal.mark(cx, &self.earlier),

@@ -20,6 +20,18 @@ pub trait RunLogs: Send + Sync {
     }
 
     fn create(&self, name: &str) -> Result<RunLog, String>;
+
+    /// The name for a run that begins now. It sorts after all others, even if the clock of another machine is ahead.
+    fn next_name(&self, now: jiff::Timestamp) -> String {
+        const TIME: &str = "%Y%m%dT%H%M%S%.3fZ";
+        let after = |path: &PathBuf| {
+            let (time, _) = path.file_name()?.to_str()?.split_once('-')?;
+            let time = jiff::civil::DateTime::strptime(TIME, time).ok()?.in_tz("UTC").ok()?.timestamp();
+            time.checked_add(std::time::Duration::from_millis(1)).ok()
+        };
+        let at = self.names().unwrap_or_default().iter().filter_map(after).fold(now, Ord::max);
+        format!("{}-{}.jsonl", at.strftime(TIME), std::process::id())
+    }
 }
 
 /// A directory with one file for each run.

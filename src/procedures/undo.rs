@@ -15,7 +15,7 @@ use crate::{
         undo::{self, Begun},
     },
     guard::{Cas, Mandate},
-    inspect::{Checked, Finding, Severity, restore::LastRestore},
+    inspect::{Checked, Code, Finding, Severity, restore::LastRestore},
     remote::Reader,
     steps::{Ctx, copy, etcd, kubeadm},
 };
@@ -58,9 +58,9 @@ impl Procedure for Rollback {
         }
     }
 
-    /// No finding blocks an undo, because that can fix the cluster.
+    /// No finding blocks an undo, because that can fix the cluster. Without all run logs, it may choose an earlier change.
     fn severity(&self, finding: &Finding) -> Severity {
-        finding.severity.min(Severity::Warn)
+        if finding.code == Code::RunHistoryUnreadable { Severity::Warn } else { finding.severity.min(Severity::Warn) }
     }
 
     fn refusal(&self, cx: &Ctx) -> Option<Finding> {

@@ -57,11 +57,12 @@ pub fn patience(op: &Op) -> Duration {
     if matches!(op, Op::Put(Put::ReceiveFile { .. })) { PATIENCE_OF_COPY } else { PATIENCE }
 }
 
-/// Whether an operation must not run while another one changes its host. The cluster lock has its own guard.
+/// Whether an operation must not run while another one changes its host. The cluster lock and the history have their own guards.
 pub fn alone(op: &Op) -> bool {
     match op {
         Op::Look(op) => *op == Look::Idle,
-        Op::Do(Do::AcquireLock { .. } | Do::RenewLock { .. } | Do::ReleaseLock { .. }) => false,
+        Op::Do(Do::AcquireLock { .. } | Do::RenewLock { .. } | Do::ReleaseLock { .. })
+        | Op::Put(Put::KeepHistory { .. }) => false,
         Op::Do(_) | Op::Put(_) => true,
     }
 }

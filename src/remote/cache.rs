@@ -127,6 +127,7 @@ fn is_steady(look: &Look) -> bool {
             | Look::ContainerEnv { .. }
             | Look::StoredMember { .. }
             | Look::Homes
+            | Look::History
             | Look::UnitState { .. }
             | Look::EtcdVersion { .. }
             | Look::Components { .. }

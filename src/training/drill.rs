@@ -190,8 +190,9 @@ impl Drill {
         names
     }
 
-    /// The drill that a seed chooses.
+    /// The drill that a seed chooses. It runs on kubeadm, as most trainees' clusters do, unless a layout is given.
     pub fn random(seed: u64, layout: Option<Layout>) -> Result<Option<Self>, ScenarioError> {
+        let layout = layout.or(Some(Layout::Kubeadm));
         let found = Self::shuffled(seed).into_iter().find_map(|name| Self::find_on(name, layout).transpose());
         Ok(found.transpose()?.map(|drill| Self { seed: Some(seed), ..drill }))
     }

@@ -205,7 +205,7 @@ pub fn bottom(model: &Model, width: u16) -> Lines {
     if let Some((field, typed)) = &model.field {
         let label = match field {
             Field::Search => tr!("Search:"),
-            Field::Help | Field::Objects => tr!("Type to filter:"),
+            Field::Help | Field::Actions | Field::Objects => tr!("Type to filter:"),
             Field::Address => tr!("Address of any master, as [user@]host[:port]:"),
             Field::Form(Form::NewMasters(edit)) => match edit.remove.first() {
                 None => tr!("New masters, as NAME ADDRESS, NAME ADDRESS:"),
@@ -273,7 +273,7 @@ fn keys(model: &Model) -> Vec<(&'static str, &'static str)> {
             } else {
                 search
             };
-            vec![open, ("h", trs!("host")), ("o", trs!("component")), ("l", trs!("level")), last]
+            vec![("h", trs!("host")), ("o", trs!("component")), ("l", trs!("level")), ("m", trs!("mute")), last]
         }
         _ if model.page.is_live() && model.has_rows() => vec![select, open, back, search],
         _ if model.page.is_live() => vec![back, search],

@@ -2,13 +2,13 @@
 
 use super::{
     browser::{Audience, Work},
-    hosts::ranges,
     steps::StepRow,
 };
 use crate::{
     actions::Shown,
     cluster::HostName,
     engine::{PlanView, Risk},
+    lang::ranges,
     remote::clean,
 };
 
@@ -66,7 +66,8 @@ impl Brief {
             changes,
             hosts: hosts_of(steps),
             names_hosts: plans.len() > 1 || plans.iter().all(|plan| names_hosts(plan)),
-            unavailable: unavailable(steps),
+            unavailable: unavailable(steps)
+                .or_else(|| steps.iter().find_map(|step| step.can_interrupt()).map(super::forecast::marked)),
             undo: undo(steps, &lasting),
             can_undo: lasting.is_empty(),
             sans: sans(&plans),

@@ -27,13 +27,20 @@ pub fn describe_risk(risk: Risk, can_undo: bool) -> (&'static str, Tone) {
 
 /// Adds nothing for a plan that does not change quorum.
 pub fn add_quorum_change(plan: &PlanView, lines: &mut Lines) {
-    let (Some(change), Risk::Quorum) = (plan.quorum, plan.risk) else { return };
+    if let Some(states) = quorum_states(plan) {
+        add_voters(states, lines);
+    }
+}
+
+/// The voters before, during and after a plan. `None` if it does not change quorum.
+pub fn quorum_states(plan: &PlanView) -> Option<Vec<(String, Voters)>> {
+    let change = plan.quorum.filter(|_| plan.risk == Risk::Quorum)?;
     let mut states = vec![(tr!("now"), change.before)];
     if change.during != change.after && change.during != change.before {
         states.push((tr!("during"), change.during));
     }
     states.push((tr!("afterwards"), change.after));
-    add_voters(states, lines);
+    Some(states)
 }
 
 /// Adds a row for each state: `●` is a healthy voter, `✗` any other voter, `○` a learner.

@@ -26,6 +26,8 @@ pub enum Action {
     Pause,
     Script,
     Search,
+    /// Lists all actions.
+    Actions,
     NextMatch,
     PreviousMatch,
     Again,
@@ -47,15 +49,18 @@ pub enum FilterKey {
     NextComponent,
     PreviousComponent,
     Level,
+    Mute,
     Clear,
 }
 
 /// Keys and their meanings in the help. Approvals are not in it, because Enter runs its lines.
-pub const HELP: [(Action, &str, &str); 26] = [
+pub const HELP: [(Action, &str, &str); 28] = [
+    (Action::Actions, ":", mark!("search all actions, and see why one is unavailable")),
     (Action::Enter, "Enter", mark!("open the details and logs of the selected row")),
     (Action::Filter(FilterKey::NextHost), "h H", mark!("show the logs of the next or the previous host")),
     (Action::Filter(FilterKey::NextComponent), "o O", mark!("show the logs of the next or the previous component")),
     (Action::Filter(FilterKey::Level), "l", mark!("show all levels, warnings and errors, or errors only")),
+    (Action::Filter(FilterKey::Mute), "m", mark!("hide the selected message and its repeats on all hosts")),
     (Action::Filter(FilterKey::Clear), "a", mark!("clear the filters and show all logs")),
     (Action::Right, "→ ←", mark!("scroll sideways")),
     (Action::Details, "d", mark!("show or hide details: commands and diffs, or all findings")),
@@ -116,6 +121,8 @@ impl Action {
             (_, Some('o')) => Self::Filter(FilterKey::NextComponent),
             (_, Some('O')) => Self::Filter(FilterKey::PreviousComponent),
             (_, Some('l')) => Self::Filter(FilterKey::Level),
+            (_, Some('m')) => Self::Filter(FilterKey::Mute),
+            (_, Some(':')) => Self::Actions,
             (_, Some('a')) => Self::Filter(FilterKey::Clear),
             (_, Some('?')) => Self::Help,
             _ => return None,
@@ -131,6 +138,7 @@ impl Action {
             Self::Again => !is_run || model.run.choosing,
             Self::NextMatch | Self::PreviousMatch => !model.search.0.is_empty(),
             Self::Suspend => !is_run,
+            Self::Actions => model.stage == Stage::Cluster,
             Self::Enter => model.has_rows() && (model.page != Page::Main || model.details),
             Self::Filter(_) => model.shows_logs(),
             Self::Right => model.shows_logs() || model.page == Page::Masters,

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use ratatui::text::{Line, Span};
+use ratatui::text::Span;
 
 use super::{
     draw::{Lines, Tone, span},
@@ -85,16 +85,7 @@ impl Item {
         }
     }
 
-    /// The note up to its colon, such as "blocked". It is empty for an ordinary action.
-    fn short_note(&self, columns: usize) -> &str {
-        if self.tone == Tone::Plain {
-            return "";
-        }
-        let start = self.note.split([':', '：']).next();
-        start.filter(|start| self.tone == Tone::Active || text::width(start) <= columns).unwrap_or(trs!("unavailable"))
-    }
-
-    fn urgency(&self) -> Urgency {
+    pub(super) fn urgency(&self) -> Urgency {
         match &self.does {
             Does::Plan(intent) => intent.goal.profile().urgency,
             _ => Urgency::Usual,
@@ -106,6 +97,9 @@ impl Item {
 pub fn items(model: &Model) -> Vec<Item> {
     if let Some((Field::Objects, typed)) = &model.field {
         return super::picker::items(model, typed);
+    }
+    if let Some((Field::Actions, typed)) = &model.field {
+        return offers::matching(model, typed);
     }
     let Some((Field::Help, typed)) = &model.field else { return of_page(model) };
     let keys = HELP.into_iter().filter(|(action, ..)| action.applies(model));
@@ -119,20 +113,41 @@ pub fn items(model: &Model) -> Vec<Item> {
 fn of_page(model: &Model) -> Vec<Item> {
     let mut items = match (model.page, model.stage) {
         _ if !model.asks.is_empty() || model.fatal.is_some() || model.focus.open.is_some() => Vec::new(),
-        (Page::Task, _) => super::drill::task::items(model),
-        (Page::Main, Stage::Start) => pages::start::items(model),
+        (Page::Task, _) => numbered(super::drill::task::items(model)),
+        (Page::Main, Stage::Start) => numbered(pages::start::items(model)),
         (Page::Main, Stage::Cluster) if !model.details => offers::items(model),
-        (Page::Main, Stage::Run) => training::quiz_items(model),
+        (Page::Main, Stage::Run) => numbered(training::quiz_items(model)),
         (Page::Main, Stage::Result) if !model.checking => offers::items(model),
         _ => Vec::new(),
     };
-    for (place, item) in items.iter_mut().enumerate() {
-        item.place = place;
-    }
     if (model.page, model.stage, model.list) == (Page::Main, Stage::Result, None) {
         items.retain(|item| item.tone == Tone::Active);
     }
     items
+}
+
+/// Gives the items their digits in order.
+pub(super) fn numbered(items: impl IntoIterator<Item = Item>) -> Vec<Item> {
+    items.into_iter().enumerate().map(|(place, item)| Item { place, ..item }).collect()
+}
+
+/// Whether the page has the actions of the cluster view.
+pub fn has_actions(model: &Model) -> bool {
+    model.page == Page::Main && model.has_rows() && !model.details
+}
+
+/// The item that a digit chooses. An unavailable action is not shown, but its digit still gives the reason.
+pub fn at_place(model: &Model, place: usize) -> Option<Item> {
+    let items = if has_actions(model) { offers::matching(model, "") } else { items(model) };
+    items.into_iter().find(|item| item.place == place)
+}
+
+/// The item that `↑` or `↓` selects after the one `at` this index. `None` if there is none in that direction.
+pub fn neighbor(model: &Model, items: &[Item], at: usize, is_down: bool) -> Option<usize> {
+    let is_grouped = has_actions(model) && !model.is_filtering();
+    let starts_row =
+        |index: &usize| !is_grouped || items[*index].heading.is_some() || items[*index].tone == Tone::Active;
+    if is_down { (at + 1..items.len()).find(starts_row) } else { (0..=at).rev().filter(starts_row).nth(1) }
 }
 
 /// The index of the item that has the cursor. In the cluster view, the cursor only starts on an action if that is
@@ -189,21 +204,25 @@ pub fn add(model: &Model, lines: &mut Lines) -> Range<usize> {
     range
 }
 
-/// Adds the menu in two columns with short notes, and returns the whole note of the selected item.
-pub fn add_columns(model: &Model, items: &[Item], lines: &mut Lines) -> Span<'static> {
+/// Adds a row for each recommended action and for each group. Returns the note of the selected item, unless its row has it.
+pub fn add_groups(model: &Model, items: &[Item], lines: &mut Lines) -> Span<'static> {
     let chosen = selected(model, items);
-    let mut rows = vec![Line::default(); items.len().div_ceil(2)];
-    for column in items.chunks(rows.len().max(1)) {
-        let widest = column.iter().map(|item| text::width(&item.label)).max().unwrap_or(0);
-        for (row, item) in rows.iter_mut().zip(column) {
-            let (lead, tone) = item.lead(model, Some(item.place) == chosen);
-            let label = span(lead + &text::pad(&item.label, widest + 1), tone);
-            let room = (lines.width / 2).saturating_sub(label.width());
-            row.extend([label, span(text::pad(item.short_note(room), room), item.tone)]);
+    let column = items.iter().filter_map(|item| item.heading).map(text::width).max().unwrap_or(0);
+    for (at, item) in items.iter().enumerate() {
+        let (cursor, tone) = if Some(at) == chosen { ('▶', Tone::Active) } else { (' ', Tone::Plain) };
+        let key = if item.place < DIGITS { digit(item.place) } else { "·".into() };
+        let cell = span(format!("{cursor} {key} {}", item.label), tone);
+        if item.tone == Tone::Active {
+            let note = text::fit(&format!("  {}", item.note), lines.width.saturating_sub(cell.width()));
+            lines.push(vec![cell, span(note, Tone::Active)]);
+            continue;
+        }
+        let width = lines.width;
+        match lines.all.last_mut().filter(|row| item.heading.is_none() && row.width() + cell.width() < width) {
+            Some(row) => row.extend([Span::raw(" "), cell]),
+            None => lines.push(vec![span(text::pad(item.heading.unwrap_or_default(), column), Tone::Dim), cell]),
         }
     }
-    lines.all.extend(rows);
-    let explained = chosen.map(|at| &items[at]).filter(|item| !item.note.is_empty());
-    let name = |item: &Item| if item.place < DIGITS { digit(item.place) } else { format!("{} ·", item.label) };
-    explained.map(|item| span(format!("{} {}", name(item), item.note), Tone::Strong)).unwrap_or_default()
+    let explained = chosen.map(|at| &items[at]).filter(|item| item.tone != Tone::Active && !item.note.is_empty());
+    explained.map(|item| span(format!("{}: {}", item.label, item.note), Tone::Strong)).unwrap_or_default()
 }

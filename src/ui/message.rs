@@ -14,8 +14,12 @@ use crate::{
     inspect::{Finding, HostObserved, NodesLook, Observed, Severity},
     practice::shell::{Completion, Document, Exchange},
     procedures::{Goal, history::Summary, offer::Intent},
-    remote::{UnknownKey, etcd::Membership, script::lock::Lock},
-    watch::{LogMsg, PortSeen, Source},
+    remote::{
+        UnknownKey,
+        etcd::{Membership, Vitals},
+        script::lock::Lock,
+    },
+    watch::{LogMsg, PortSeen, Source, SystemPods},
 };
 
 /// Current time. The model gets it from outside, so that drawing reads no clock.
@@ -141,6 +145,10 @@ pub enum Msg {
     Engine(Event),
     /// New member list or an error, with the time of the check as in [`Now::at`].
     Etcd(Result<Membership, String>, Duration),
+    /// The metrics of the member on a host, or `None` if they cannot be read, with the time of the reading.
+    Vitals(HostName, Option<Vitals>, Duration),
+    /// `None` if they cannot be read.
+    SystemPods(Option<SystemPods>),
     /// New data about some masters, with the time of the check as in [`Now::at`].
     Masters(Vec<HostObserved>, Duration),
     /// Certificate that a port serves now.

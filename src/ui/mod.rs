@@ -20,7 +20,6 @@ mod drill;
 mod forecast;
 mod frame;
 mod frame_rate;
-mod hosts;
 mod journal;
 mod keys;
 mod layout;

@@ -2,34 +2,42 @@
 
 use super::{
     draw::Tone,
+    journal::contains,
     keys::Action,
-    menu::{Does, Item, List},
+    menu::{Does, Item, List, numbered},
     model::{Field, Model},
 };
-use crate::procedures::{Procedure as _, Repair};
+use crate::procedures::{Procedure as _, Purpose, Repair};
 use crate::{
     inspect::{Code, Finding, Remedy},
     procedures::{
         Masters,
-        offer::{HostChoice, Intent, Next, Offer, Situation, Verdict, Way},
+        offer::{HostChoice, Intent, MenuLine, Next, Offer, Situation, Verdict, Way},
     },
 };
 
-fn offers(model: &Model) -> Vec<Offer> {
+fn lines(model: &Model) -> Vec<MenuLine> {
     let Some((observed, _)) = &model.observed else { return Vec::new() };
-    let mut offers =
+    let mut lines =
         Situation { cluster: &model.cluster, observed, history: &model.history, time: model.now.epoch }.menu();
     if let Some(blocker) = model.since_check.step_blockers.first() {
         let apply = Next::Plan(Intent::of(Masters));
-        for offer in offers.iter_mut().filter(|offer| offer.next() == Some(&apply)) {
+        for offer in lines.iter_mut().map(|line| &mut line.offer).filter(|offer| offer.next() == Some(&apply)) {
             offer.verdict = Verdict::Blocked(Box::new(blocker.clone()));
         }
     }
-    offers
+    lines
+}
+
+fn offers(model: &Model) -> Vec<Offer> {
+    lines(model).into_iter().map(|line| line.offer).collect()
 }
 
 /// The fix of a finding. If that is a line of the menu, it names the line instead of a command.
 pub fn fix(model: &Model, finding: &Finding) -> String {
+    if model.observed.as_ref().is_some_and(|(observed, _)| observed.has_active_run()) {
+        return finding.fix.clone();
+    }
     if finding.is_repairable() && finding.remedy != Some(Remedy::Restore) && model.list.is_none() {
         let title = Repair::default().profile().title;
         let at = offers(model).iter().position(|offer| offer.title == title).unwrap_or_default();
@@ -70,15 +78,33 @@ pub fn items(model: &Model) -> Vec<Item> {
         _ => None,
     };
     match chosen {
-        Some((at, Next::AskHost(hosts))) => hosts.iter().enumerate().map(|(n, choice)| host(at, n, choice)).collect(),
-        Some((at, Next::AskWay(ways))) => ways.iter().map(|one| way(at, one)).collect(),
-        _ => {
-            // In an outage that blocks all of the rare actions, the findings need their rows.
-            let has_rare = offers.iter().skip(super::menu::DIGITS).any(|offer| offer.next().is_some());
-            let shown = offers.iter().take(if has_rare { offers.len() } else { super::menu::DIGITS });
-            shown.enumerate().map(|(at, offer)| item(model, at, offer.clone())).collect()
-        }
+        Some((at, Next::AskHost(hosts))) => numbered(hosts.iter().enumerate().map(|(n, choice)| host(at, n, choice))),
+        Some((at, Next::AskWay(ways))) => numbered(ways.iter().map(|one| way(at, one))),
+        _ => grouped(model, |item, _| item.does != Does::Nothing),
     }
+}
+
+/// All actions that contain the typed words, including those that are unavailable.
+pub fn matching(model: &Model, typed: &str) -> Vec<Item> {
+    let words: Vec<_> = typed.split_whitespace().map(str::to_lowercase).collect();
+    grouped(model, |item, line| {
+        let texts = [item.label.as_str(), &item.note, line.id, line.purpose.title()];
+        words.iter().all(|word| texts.iter().any(|text| contains(text, word)))
+    })
+}
+
+/// The recommended actions, the most urgent one first, and then the others under the heading of their purpose.
+fn grouped(model: &Model, is_shown: impl Fn(&Item, &MenuLine) -> bool) -> Vec<Item> {
+    let mut all = Vec::new();
+    for (place, line) in lines(model).into_iter().enumerate() {
+        let item = Item { place, ..item(model, place, line.offer.clone()) };
+        all.extend(is_shown(&item, &line).then(|| ((item.tone != Tone::Active).then_some(line.purpose), item)));
+    }
+    all.sort_by_key(|(purpose, item)| (*purpose, purpose.is_none().then(|| std::cmp::Reverse(item.urgency()))));
+    for group in all.chunk_by_mut(|one, next| one.0 == next.0) {
+        group[0].1.heading = group[0].0.map(Purpose::title);
+    }
+    all.into_iter().map(|(_, item)| item).collect()
 }
 
 fn item(model: &Model, at: usize, Offer { title, verdict }: Offer) -> Item {

@@ -9,7 +9,7 @@ use super::{
     steps::StepRow,
 };
 use crate::{
-    cluster::{Cluster, Node},
+    cluster::{Cluster, Node, Voters, quorum},
     engine::{
         Forecast, LaterStage,
         event::StepState,
@@ -24,7 +24,8 @@ use crate::{
 pub fn markdown(title: &str, cluster: &Cluster, findings: &[Finding], steps: &[Foreseen], later: &Forecast) -> String {
     let rows: Vec<_> = steps.iter().cloned().map(StepRow::new).collect();
     let open: Vec<_> = rows.iter().filter(|step| !step.is_done()).collect();
-    let mut parts = vec![format!("# {}: {}", text(&cluster.name), text(title)), overview(cluster, &open, later)];
+    let mut parts =
+        vec![format!("# {}: {}", text(&cluster.name), text(title)), overview(cluster, rows.len(), &open, later)];
     let described = |severity| findings.iter().filter(move |finding| finding.severity == severity).map(describe);
     add_list(trs!("Blockers: this plan cannot run yet"), described(Severity::Block), &mut parts);
     let warnings = brief::warnings(&open).into_iter().chain(described(Severity::Warn));
@@ -55,11 +56,12 @@ fn later_stage(stage: &LaterStage, earlier: usize) -> String {
     std::iter::once(heading).chain(steps).collect::<String>().trim_end().into()
 }
 
-fn overview(cluster: &Cluster, open: &[&StepRow], later: &Forecast) -> String {
+/// `all` is the number of steps including those that are already done, because the runbook numbers those too.
+fn overview(cluster: &Cluster, all: usize, open: &[&StepRow], later: &Forecast) -> String {
     if open.is_empty() && later.stages.is_empty() {
         return trs!("The plan has no steps.").into();
     }
-    let count = open.len() + later.steps();
+    let count = all + later.steps();
     let time = open.iter().map(|step| step.usual()).sum::<Duration>() + later.expected();
     let mut lines = vec![
         tr!(
@@ -77,6 +79,12 @@ fn overview(cluster: &Cluster, open: &[&StepRow], later: &Forecast) -> String {
     ];
     if !later.has_all_steps() {
         lines.insert(1, tr!("These figures do not include the later stages, which are listed at the end."));
+    }
+    if all > open.len() {
+        lines.insert(
+            1,
+            tr!("One of these steps is already done." | "{n} of these steps are already done." % all - open.len()),
+        );
     }
     let (masters, etcd) = (&cluster.masters, &cluster.etcd_hosts);
     for (label, nodes) in [
@@ -107,6 +115,22 @@ fn fact(label: &str, content: &str) -> Option<String> {
     (!content.is_empty()).then(|| format!("- **{label}:** {}", text(content)))
 }
 
+/// With the empty lines that set a table apart.
+fn quorum_table(mut states: Vec<(String, Voters)>) -> String {
+    states[0].0 = tr!("before");
+    let head = format!(
+        "\n| etcd | {} | learner | quorum | {} |\n|---|---|---|---|---|\n",
+        trs!("healthy voters"),
+        trs!("can lose")
+    );
+    let row = |(when, voters): (String, Voters)| {
+        let Voters { total, healthy, learners } = voters;
+        let spare = if voters.margin() < 0 { tr!("QUORUM LOST") } else { voters.margin().to_string() };
+        format!("| {when} | {healthy}/{total} | {learners} | {} | {spare} |\n", quorum(total))
+    };
+    std::iter::once(head).chain(states.into_iter().map(row)).collect()
+}
+
 fn section(entry: &Entry<'_>) -> String {
     let step = entry.first();
     let mut lines = vec![format!("### {}. {}", entry.numbers(), text(&entry.title()))];
@@ -124,6 +148,7 @@ fn section(entry: &Entry<'_>) -> String {
     if !work.changes.is_empty() {
         lines.push(diff_block(&work.diff()));
     }
+    lines.extend(entry.plans().filter_map(details::quorum_states).map(quorum_table));
     lines.extend(brief::warnings(&entry.steps).iter().filter_map(|warning| fact(trs!("Warning"), warning)));
     let unavailable = brief::unavailable(&entry.steps).or_else(|| step.can_interrupt().map(forecast::marked));
     lines.extend(fact(trs!("Unavailable"), &unavailable.unwrap_or_default()));

@@ -21,6 +21,14 @@ pub fn fit(text: &str, columns: usize) -> String {
     format!("{}{end}", take(text, columns.saturating_sub(1)))
 }
 
+/// Cuts the middle out of a text that is wider than `columns`. Its end gets the larger part.
+pub fn fit_ends(text: &str, columns: usize) -> String {
+    let start = take(text, columns * 2 / 5);
+    let reversed: String = text.chars().rev().take(columns).collect();
+    let end: String = take(&reversed, columns.saturating_sub(width(start) + 1)).chars().rev().collect();
+    format!("{start}…{end}")
+}
+
 /// Cuts text, or adds spaces, to get exactly `columns`.
 pub fn pad(text: &str, columns: usize) -> String {
     let cut = fit(text, columns);

@@ -5,10 +5,12 @@ mod etcd;
 mod logs;
 mod nodes;
 mod nudge;
+mod pods;
 mod served;
 
-pub use etcd::etcd;
+pub use etcd::{VITALS_EVERY, etcd, vitals};
 pub use logs::{Follow, LogLine, LogMsg, Origin, Source, logs};
 pub use nodes::nodes;
 pub use nudge::{Nudge, pause};
+pub use pods::{SystemPods, system_pods};
 pub use served::{Port, PortSeen, ServedCert, served};

@@ -25,6 +25,8 @@ pub struct Desk {
     dir: tempfile::TempDir,
     /// Further variables of each run.
     pub variables: Vec<(&'static str, PathBuf)>,
+    /// With a hostname, each run has its own process table, so it cannot tell whether a run of another desk is dead.
+    pub hostname: Option<&'static str>,
 }
 
 /// How a run ended.
@@ -59,7 +61,7 @@ impl Ran {
 
 impl Desk {
     pub fn new() -> Self {
-        Self { dir: tempfile::tempdir().expect("a scratch directory"), variables: Vec::new() }
+        Self { dir: tempfile::tempdir().expect("a scratch directory"), variables: Vec::new(), hostname: None }
     }
 
     pub fn path(&self) -> &Path {
@@ -72,7 +74,11 @@ impl Desk {
     }
 
     fn command(&self, arguments: &[&str], file: &Path) -> Command {
-        let mut command = Command::new(BINARY);
+        let mut command = Command::new(if self.hostname.is_some() { "unshare" } else { BINARY });
+        if let Some(hostname) = self.hostname {
+            let script = r#"echo "$0" >/proc/sys/kernel/hostname && exec "$@""#;
+            command.args(["--uts", "--pid", "--kill-child", "--mount-proc", "sh", "-c", script, hostname, BINARY]);
+        }
         let (words, flags) =
             arguments.split_at(if matches!(arguments, ["san" | "ca" | "config" | "encryption", ..]) { 2 } else { 1 });
         command.args(words).arg(file).args(flags).envs(self.environment()).envs(self.variables.clone());

@@ -39,6 +39,7 @@ mod results;
 mod rpm;
 mod settings;
 mod ssh;
+mod team;
 mod terminal;
 mod troubled;
 mod units;

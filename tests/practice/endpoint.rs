@@ -110,7 +110,7 @@ fn the_menu_offers_both_ways_and_each_one_edits_the_file() {
         let checked = desk.look().await;
         let now =
             Situation { cluster: &checked.cluster, observed: &checked.observed, history: &Summary::default(), time: 0 };
-        let Some(Next::AskWay(ways)) = now.menu()[0].next().cloned() else { panic!("{:#?}", now.menu()) };
+        let Some(Next::AskWay(ways)) = now.menu()[0].offer.next().cloned() else { panic!("{:#?}", now.menu()) };
         let edit_of = |way: usize| {
             let mut next = ways[way].next.clone();
             while let Next::Ask { form, proposal } = &next {

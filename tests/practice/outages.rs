@@ -220,7 +220,10 @@ fn an_empty_voter_is_one_finding_and_rejoins() {
         let checked = desk.look().await;
         let history = &Summary::default();
         let menu = Situation { cluster: &checked.cluster, observed: &checked.observed, history, time: 0 }.menu();
-        assert!(menu[0].title == "Rejoin an empty master" && matches!(menu[0].verdict, Verdict::Recommended { .. }));
+        assert!(
+            menu[0].offer.title == "Rejoin an empty master"
+                && matches!(menu[0].offer.verdict, Verdict::Recommended { .. })
+        );
 
         let ran = desk.add_through(Phase::WORKERS).await;
         assert_eq!(ran.outcome, Outcome::Done, "{}\n{:?}", ran.why, ran.failures());

@@ -133,3 +133,41 @@ async fn each_component_keeps_its_own_version_until_it_restarts() {
     assert_eq!(versions(&mut shell), ["v1.37.1", "v1.36.3"]);
     assert!(shell.run("kubectl -s https://10.10.33.38:6443 version").output.contains("Server Version: v1.36.3"));
 }
+
+#[test]
+fn curl_jq_ip_and_events_show_the_state_of_the_cluster() {
+    let (practice, mut shell) = logged_in("kubeadm");
+    let etcd = "curl --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://10.10.33.38:2379/health";
+    for (line, status, output) in [
+        ("curl -k https://localhost:6443/readyz", 0, "ok"),
+        ("curl https://localhost:6443/readyz", 60, "SSL certificate problem"),
+        ("curl -k https://master02:2379/health", 56, "certificate required"),
+        (&format!("{etcd} | jq -r .health"), 0, "true"),
+        (
+            r#"kubectl get nodes -o json | jq -r '.items[] | select(.metadata.name == "master02") | .status.addresses[0].address'"#,
+            0,
+            "10.10.33.38\n",
+        ),
+        ("kubectl get nodes -o json | jq '.items | map(.kind)'", UNSUPPORTED, "map("),
+        ("ip -br a", 0, "10.10.33.37/24"),
+        ("ip route", 0, "src 10.10.33.37"),
+        ("kubectl get events -n kube-system", 0, "No resources found"),
+        ("ssh master02 mv /etc/kubernetes/pki/etcd/peer.key /root; ssh master02 reboot; sleep 200", 0, ""),
+        (etcd, 7, "Failed to connect"),
+        ("kubectl get events -n kube-system", 0, "BackOff"),
+        ("history | grep -c curl", 0, "6\n"),
+    ] {
+        let exchange = shell.run(line);
+        assert!(exchange.status == status && exchange.output.contains(output), "{exchange:?}");
+        practice.pass(Duration::from_secs(1));
+    }
+}
+
+#[test]
+fn a_random_drill_runs_on_kubeadm_and_the_help_does_not_give_it_away() {
+    for seed in 0..20 {
+        assert_eq!(Drill::random(seed, None).unwrap().unwrap().layout, banister::training::variant::Layout::Kubeadm);
+    }
+    let (_, mut shell) = logged_in("kubeadm");
+    assert_eq!(["help", "help -a"].map(|line| shell.run(line).output.contains("chronyc")), [false, true]);
+}

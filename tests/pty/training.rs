@@ -15,7 +15,7 @@ fn choose(terminal: &mut Terminal, words: &str) {
 #[test]
 fn a_random_drill_is_fixed_in_the_shell_and_leaves_a_transcript() {
     let seed = (0..1000).find(|seed| Drill::shuffled(*seed)[0] == "typo-2378").unwrap().to_string();
-    let arguments = ["practice", "--random", "--seed", &seed, "--level", "shell", "--fast"];
+    let arguments = ["practice", "--random", "--seed", &seed, "--layout", "hand-built", "--level", "shell", "--fast"];
     let mut terminal = Terminal::start(&banister(), &arguments, (80, 24), &[]);
     assert!(!terminal.sees("Open the shell").contains("2378"));
     terminal.press("\r");

@@ -24,7 +24,7 @@ fn han(text: &str) -> bool {
 
 #[test]
 fn the_locale_chooses_where_nothing_else_does() {
-    let report = |locale: &[(&str, &str)]| said(&["report", "cluster.yaml"], locale, FILE);
+    let report = |locale: &[(&str, &str)]| said(&["report", "cluster.yaml", "--local"], locale, FILE);
     assert!(report(&[]).contains("no run logs of prod in"), "{}", report(&[]));
     assert!(report(&[("LANG", "zh_CN.UTF-8")]).contains("没有 prod 的任务日志"));
     assert!(!han(&report(&[("LC_ALL", "C"), ("LANG", "zh_CN.UTF-8")])));
@@ -33,9 +33,9 @@ fn the_locale_chooses_where_nothing_else_does() {
 #[test]
 fn the_cluster_file_goes_before_the_locale_and_the_flag_before_both() {
     let chinese = format!("{FILE}lang: zh\n");
-    assert!(han(&said(&["report", "cluster.yaml"], &[("LANG", "en_US.UTF-8")], &chinese)));
-    assert!(!han(&said(&["report", "cluster.yaml", "--lang", "en"], &[("LANG", "zh_CN.UTF-8")], &chinese)));
-    assert!(han(&said(&["--lang", "zh", "report", "cluster.yaml"], &[], &format!("{FILE}lang: en\n"))));
+    assert!(han(&said(&["report", "cluster.yaml", "--local"], &[("LANG", "en_US.UTF-8")], &chinese)));
+    assert!(!han(&said(&["report", "cluster.yaml", "--local", "--lang", "en"], &[("LANG", "zh_CN.UTF-8")], &chinese)));
+    assert!(han(&said(&["--lang", "zh", "report", "cluster.yaml", "--local"], &[], &format!("{FILE}lang: en\n"))));
 }
 
 #[test]

@@ -414,6 +414,7 @@ pub fn observed(blocked: bool) -> Observed {
         proof: banister::inspect::function::Proof::default(),
         last_restore: None,
         backup: None,
+        backup_elsewhere: None,
         live: None,
         joining: Joining::default(),
         balancers: Balancers::default(),
@@ -585,7 +586,12 @@ fn start() -> Start {
     let lesson = |name: &str, points| Lesson { name: name.into(), title: name.into(), points };
     Start {
         clusters: vec![
-            known("prod", None, "3 voters, quorum 2, can lose 1", Some(Stopped { goal: Masters.into(), done: 9 })),
+            known(
+                "prod",
+                None,
+                "3 voters, quorum 2, can lose 1",
+                Some(Stopped { goal: Masters.into(), done: 9, pace: None }),
+            ),
             known("测试集群", Some(Severity::Block), "master03: no route to host", None),
         ],
         emergencies: vec![lesson("dead-master", None), lesson("all-expired", None)],
@@ -642,7 +648,7 @@ pub fn seat(name: &str, size: (u16, u16), theme: Theme) -> Seat {
         "quiz" => at.asked(ConfirmRequest { pace: Pace::Step, ..question(Risk::Quorum) }).types("1"),
         "drill-shell" => at.checked(true).types("\rhint\retcdctl member list"),
         "drill" => at.checked(true).types("2"),
-        "host-details" => at.checked(true).types("kkkk\r"),
+        "host-details" => at.checked(true).types("kkkkkk\r"),
         "certificate-details" => at.troubled(4).types("\r"),
         "running" => at.running(),
         "stop" => at.running().types("q"),

@@ -104,3 +104,18 @@ fn the_runbook_has_only_the_changed_values_of_a_file() {
     let text = runbook_with("text", vec![edited, file("/etc/b", None, "hunter2\n")]);
     assert!(text.contains("+ --servers …,c\n") && text.contains("/etc/b") && !text.contains("hunter2"), "{text}");
 }
+
+#[test]
+fn a_runbook_can_be_attached_as_it_is() {
+    let home = tempfile::tempdir().unwrap();
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_banister"));
+    command.args(["plan", "practice:kubeadm", "-o", "markdown", "--lang", "en"]).env_clear().env("HOME", home.path());
+    let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
+    let steps = text.lines().filter(|line| line.starts_with("### ")).count();
+    assert!(text.contains(&format!("It has {steps} steps")), "{text}");
+    assert!(
+        text.contains("\n\n| etcd | healthy voters |") && text.contains("| afterwards | 4/4 | 0 | 3 | 1 |\n\n"),
+        "{text}"
+    );
+    assert!(!regex::Regex::new(r"/proc/\d").unwrap().is_match(&text), "{text}");
+}

@@ -126,7 +126,7 @@ fn a_fix_names_the_line_of_the_menu_and_the_expiry_is_one_figure() {
     certificate.not_after -= 1000 * 86_400;
     let mut seat = at("cluster");
     seat.send(Msg::Checked(Arc::new(cluster()), Arc::new(observed), Summary::default()));
-    let page = seat.shows("Choose 4 “Renew certificates” below.").types("kk").shows("▶ 4 Renew certificates").page();
+    let page = seat.shows("Choose 4 “Renew certificates” below.").types("jjj").shows("▶ 4 Renew certificates").page();
     assert_eq!(page.matches("3649 days").count(), 4, "{page}");
 }
 

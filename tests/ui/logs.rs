@@ -88,3 +88,32 @@ fn lines_stay_in_place_while_the_operator_reads_them() {
     assert_eq!(rows(seat.has_row(&["paused, 40 new lines"])), before);
     seat.types("g").has_row(&["▶", "line 0."]).types("jG").has_row(&["following"]).has_row(&["▶03:16:19"]);
 }
+
+#[test]
+fn a_long_error_keeps_its_cause() {
+    let (context, cause) = ("failed to do one more thing: ".repeat(9), "no space left on device");
+    for raw in [
+        format!("E0314 09:09:09.000001 1 run.go:72] cannot start: {context}{cause}"),
+        format!(
+            r#"E0314 09:09:09.000001 1 run.go:72] "cannot start" err="\"a\" {context}{cause}" pod="kube-system/etcd-master01""#
+        ),
+        format!(
+            r#"{{"level":"warn","msg":"cannot start","error":"{context}{cause}","local-member-id":"8e9e05c52164694d"}}"#
+        ),
+    ] {
+        empty_logs().send(line(ETCD, 1, &raw)).has_row(&["cannot start", "…", cause]);
+    }
+}
+
+#[test]
+fn a_muted_message_stays_hidden_on_all_hosts() {
+    let noise = |source, second: i64| {
+        line(source, second, &format!("E0314 09:09:09.000001 1 a.go:1] lease {second} not found"))
+    };
+    let mut seat = empty_logs();
+    seat.send(line(ETCD, 1, "E0314 09:09:09.000001 1 a.go:1] lease 1 is corrupt")).send(noise(ETCD, 2));
+    seat.types("m").send(noise(SECOND_ETCD, 3)).omits("not found").has_row(&["is corrupt"]).has_row(&["1 muted"]);
+    seat.types("a").has_row(&["lease 3 not found"]);
+    let slow = |second, key| line(ETCD, second, &format!(r#"{{"level":"warn","msg":"took too long","key":"{key}"}}"#));
+    seat.send(slow(4, "pods")).types("Gm").send(slow(5, "leases")).omits("took too long").has_row(&["is corrupt"]);
+}

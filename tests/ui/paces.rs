@@ -4,7 +4,11 @@ use std::{sync::Arc, time::Duration};
 
 use banister::{
     engine::{Event, Pace, Risk, confirm::ConfirmRequest, event::StepState},
-    procedures::{Masters, history::Summary, offer::Intent},
+    procedures::{
+        Masters,
+        history::{Stopped, Summary},
+        offer::Intent,
+    },
     ui::{Effect, Msg},
 };
 
@@ -67,4 +71,20 @@ fn the_estimate_follows_the_speed_of_the_finished_steps() {
     }
     let page = seat.asks(question(Risk::Disruptive)).page();
     assert!(regex::Regex::new(r"\d\d min left").unwrap().is_match(&page), "{page}");
+}
+
+#[test]
+fn a_resumed_run_keeps_the_step_pace_but_not_a_faster_one() {
+    for (pace, expected) in [(Pace::Step, "step pace"), (Pace::Quick, "phase pace")] {
+        let stopped = Some(Stopped { goal: Masters.into(), done: 2, pace: Some(pace) });
+        at("cluster")
+            .send(Msg::Checked(
+                Arc::new(cluster()),
+                Arc::new(observed(false)),
+                Summary { stopped, ..Summary::default() },
+            ))
+            .send(Msg::Intend(Intent::of(Masters)))
+            .send(Msg::Outline(Box::new(outline(false))))
+            .shows(expected);
+    }
 }

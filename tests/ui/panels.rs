@@ -8,6 +8,7 @@ use banister::{
     engine::Event,
     inspect::{HostObserved, NodesSeen},
     procedures::history::Summary,
+    remote::etcd::Vitals,
     ui::Msg,
     watch::{LogLine, LogMsg, Source},
 };
@@ -17,7 +18,10 @@ use crate::{
         fixtures::{START, cluster, degraded, healthy, host, join, observed},
         live,
     },
-    ui::screens::at,
+    ui::{
+        screens::at,
+        small::{small, small_with},
+    },
 };
 
 #[test]
@@ -83,4 +87,41 @@ fn a_wait_says_for_what_since_when_and_until_when() {
     seat.wait(50_000 - seat.millis).event(Event::ActionStarted(join(), 4)).wait(3000).event(waiting("no leader", 0));
     seat.shows("waiting: no leader").shows("since 03:15:53, times out at 03:17:53");
     seat.wait(5000).event(waiting(&"a long reason ".repeat(40), 4)).shows("since 03:15:53").shows("…");
+}
+
+#[test]
+fn the_etcd_panel_shows_a_disk_that_has_become_slow() {
+    let vitals = |fast: u64, all: u64, seconds: u64, changes: u64| {
+        let histograms = ["wal_fsync", "backend_commit"].map(|kind| {
+            let name = format!("etcd_disk_{kind}_duration_seconds");
+            format!("{name}_bucket{{le=\"0.002\"}} {fast}\n{name}_bucket{{le=\"0.256\"}} {all}\n{name}_sum {seconds}\n{name}_count {all}\n")
+        });
+        Vitals::parse(&format!("{}etcd_server_leader_changes_seen_total {changes}\n", histograms.concat()))
+    };
+    let reading = |name, vitals, second| Msg::Vitals(host(name), vitals, Duration::from_secs(second));
+    let mut seat = small("etcd");
+    seat.send(reading("master01", vitals(1000, 1000, 1, 3), 30)).has_row(&["master01", "1.0 ms", "<= 2.0 ms", "3"]);
+    seat.send(reading("master01", vitals(1000, 1010, 3, 5), 40)).has_row(&[
+        "master01",
+        "200 ms",
+        "<= 256 ms",
+        "2 (5 in all)",
+    ]);
+    seat.send(reading("master01", vitals(1000, 1000, 1, 1), 45)).has_row(&["since start"]);
+    seat.send(reading("master02", None, 45)).types("G").has_row(&["master02", "no metrics"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_nodes_panel_has_the_taints_and_the_system_pods() {
+    let desk = crate::support::harness::TestCluster::new("kubeadm");
+    let (out, mut arriving) = tokio::sync::mpsc::unbounded_channel();
+    let poller = tokio::spawn(banister::watch::system_pods(desk.cluster().clone(), desk.reader(), out));
+    let mut pods = arriving.recv().await.unwrap().unwrap();
+    poller.abort();
+    pods.get_mut("master01").unwrap().iter_mut().find(|pod| pod.name == "etcd-master01").unwrap().ready = false;
+    let count = format!("{}/{}", pods["master01"].len() - 1, pods["master01"].len());
+    let mut seat = small_with(desk.look().await);
+    seat.types("\t\t").has_row(&["system pods", "cannot be read"]).send(Msg::SystemPods(Some(pods)));
+    seat.has_row(&["master01", &count]).has_row(&["taints", "NoSchedule"]).has_row(&["✗etcd", "kube-apiserver"]);
+    seat.types("\r").has_row(&["etcd-master01", "not Ready"]);
 }

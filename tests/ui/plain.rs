@@ -63,7 +63,7 @@ fn output(text: &str) -> Event {
 fn a_run_a_plan_and_a_preflight_check_as_lines() {
     let run = lines(Detail::Full, &events());
     let planned = plain::plan(&join(), "Join master04", &join_plan(Risk::Disruptive));
-    let surveyed = plain::preflight(&observed(true), Detail::Full);
+    let surveyed = plain::preflight(&crate::support::fixtures::cluster(), &observed(true), Detail::Full);
     settings().bind(|| {
         insta::assert_snapshot!("plain-run", run.join("\n"));
         insta::assert_snapshot!("plain-plan", planned.join("\n"));

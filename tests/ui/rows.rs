@@ -29,7 +29,7 @@ fn enter_leads_from_a_member_to_its_details_and_logs_and_esc_leads_back() {
 fn one_cursor_reaches_the_menu_the_hosts_and_the_findings() {
     let mut seat = small("cluster-blocked");
     seat.types("k").has_row(&["▶✓ node01"]).omits("▶ 1").types("j").has_row(&["▶ 1"]);
-    seat.types("kkkk\r").has_row(&["Host master03"]).has_row(&["no route to host"]).has_row(&["Logs · master03"]);
+    seat.types("kkkkkk\r").has_row(&["Host master03"]).has_row(&["no route to host"]).has_row(&["Logs · master03"]);
     seat.types("\x1bg\r").has_row(&["banister cannot check"]);
     seat.types("\x1bdj\r").has_row(&["With old data"]).has_row(&["Logs · master04"]);
     seat.types("\x1b").has_row(&["▶✗ master04"]);
@@ -38,7 +38,7 @@ fn one_cursor_reaches_the_menu_the_hosts_and_the_findings() {
 #[test]
 fn the_details_of_a_host_do_not_reveal_the_findings_of_a_drill() {
     let mut seat = small("drill");
-    seat.types("\t\tgjj\rG").has_row(&["Host master03"]).omits("Start the host");
+    seat.types("\t\tg\rG").has_row(&["Host master03"]).omits("Start the host");
 }
 
 #[test]

@@ -241,3 +241,5 @@
 "To get deleted objects back, run a command such as `{command}`.": "如需找回被删除的对象，运行类似 `{command}` 的命令。"
 "Compared with {file} and etcd's history.": "已与 {file} 及 etcd 的历史记录比较。"
 "This list has only the last five to ten minutes: {why}.": "此列表只包含最近五到十分钟：{why}。"
+"the report may lack the runs of other machines: {why}": "报告可能缺少其他机器上的任务：{why}"
+"The removed hosts are no longer in {path}.": "已从 {path} 中删除被移除主机的条目。"

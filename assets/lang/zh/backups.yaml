@@ -62,7 +62,7 @@
 "If all masters are lost, the etcd data and the keys can only be recovered from a backup.": "如果所有 master 都丢失，只能从备份恢复 etcd 数据和密钥。"
 "the newest backup is {age}": "最新的备份创建于 {age}"
 "the upload of the newest backup failed or has not finished": "最新备份上传失败或尚未完成"
-"If this machine is lost, that backup is lost with it.": "如果本机丢失，该备份也会一起丢失。"
+"If the machine that has the backup is lost, the backup is lost with it.": "如果保存该备份的机器丢失，备份也会随之丢失。"
 "Fix the error that the backup job has printed, then run the job again.": "修复备份任务输出的错误，然后重新执行该任务。"
 "it exceeded --upload-timeout, and was stopped after {seconds} s": "超过 --upload-timeout，已在 {seconds} 秒后停止"
 "run the command of --upload with {name}={path}": "执行 --upload 指定的命令，其中 {name}={path}"

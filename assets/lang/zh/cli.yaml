@@ -199,3 +199,4 @@
 "Also recover the objects that were deleted shortly before their namespace": "同时找回在命名空间删除前不久被删除的对象"
 "Also recover the status of custom resources": "同时找回自定义资源的 status"
 "List the objects that were deleted, changed or added since this backup, or since the newest one": "列出自此备份（或最新备份）以来被删除、变更或新增的对象"
+"Use only the run logs on this machine, without fetching those on the masters": "只使用本机的任务日志，不从 master 获取"

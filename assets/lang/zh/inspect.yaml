@@ -1699,3 +1699,4 @@
 "Run the command with --dry-run and without --except to see the names.": "去掉 --except 并加上 --dry-run 运行该命令，即可查看对象名称。"
 "These objects would stay as they are.": "这些对象将保持不变。"
 "Leave them out with --except. If an immutable field differs, delete the object, and recover it with --snapshot.": "用 --except 排除它们。如果是不可变字段不同，请先删除该对象，再用 --snapshot 找回。"
+"{count} hosts ({hosts}): {what}": "{count} 台主机（{hosts}）：{what}"

@@ -377,3 +377,5 @@
 "read what starts at boot": "读取开机启动项"
 "{copy}  # or the packages in {dir}, if there are any": "{copy}  # 如果 {dir} 中有软件包，则改为安装软件包"
 "the message is hidden, because it could quote the Secret": "错误信息可能引用 Secret 的内容，因此已隐藏"
+"list the run logs": "列出任务日志"
+"store {name} in the history": "把 {name} 存入历史记录"

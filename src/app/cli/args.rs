@@ -333,6 +333,9 @@ pub struct ReportArgs {
     /// Output format
     #[arg(long, short, default_value = "markdown")]
     pub output: Output,
+    /// Use only the run logs on this machine, without fetching those on the masters
+    #[arg(long)]
+    pub local: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

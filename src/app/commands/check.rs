@@ -58,6 +58,7 @@ pub(super) async fn complete(hosts: &Hosts, session: &Session, checked: Checked,
     let mut checked = session.with_blockers_of_steps(session.with_blockers_of_repair(checked).await).await;
     let now = jiff::Timestamp::now().as_second();
     checked.read_backups(&hosts.home().backups(hosts.cluster()), args.backup_ages.into(), now);
+    checked.order_by_consequence();
     (checked, now)
 }
 

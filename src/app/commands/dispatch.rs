@@ -223,7 +223,7 @@ async fn run_on_cluster(command: Command, hosts: &Hosts, theme: Theme, console: 
             let flags = args.run.no_tui.flags(args.run.on_failure, args.take_over_lock);
             run_steps(hosts, args.task(), flags, extras, console).await
         }
-        Command::Report(args) => report::print(&hosts.home(), hosts.cluster(), &args),
+        Command::Report(args) => report::run(hosts, &args).await,
         Command::Plan(args) => {
             let task = Task { goal: Masters.into(), stop_after: args.stop_after };
             let run = DryRun { hosts, flags: Flags::default(), powered_off: &args.powered_off };

@@ -144,6 +144,9 @@ fn print_notes(prepared: &Prepared, console: &Console) {
     for text in power_off {
         console.tell(&Record::Note { text: &text }, [format!("[plan] {text}")]);
     }
+    if let Some(text) = &prepared.shared_undo {
+        console.tell(&Record::Note { text }, [format!("[plan] {text}")]);
+    }
     if !prepared.forecast.stages.is_empty() {
         console.tell(&Record::forecast(&prepared.forecast), plain::later_stages("[plan]", &prepared.forecast));
     }

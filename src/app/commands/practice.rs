@@ -205,7 +205,8 @@ fn list(args: &PracticeArgs, console: &Console) {
     console.say([tr!("Scenarios:")]);
     console.say(Scenario::names().map(|name| format!("  {name:20} {}", about(name))));
     console.say([tr!("Drills (* easy, *** hard):")]);
-    for drill in Drill::names().filter_map(|name| Drill::find_on(name, args.layout).ok().flatten()) {
+    let layout = args.layout.or(args.random.then_some(crate::training::variant::Layout::Kubeadm));
+    for drill in Drill::names().filter_map(|name| Drill::find_on(name, layout).ok().flatten()) {
         let level = "*".repeat(usize::from(drill.level));
         let seed = (100..10_000).take_while(|_| args.random).find(|seed| Drill::shuffled(*seed)[0] == drill.name);
         let seed = seed.map(|seed| format!("--seed {seed}  ")).unwrap_or_default();
@@ -216,7 +217,7 @@ fn list(args: &PracticeArgs, console: &Console) {
 /// Prints the report of the latest practice run of a scenario.
 pub fn report(scenario: &Scenario, args: &ReportArgs) -> Code {
     let cluster = practice::cluster_of(scenario, Options::default()).map_err(bad_input)?;
-    report::print(&Home::of_practice(&cluster), &cluster, args)
+    report::print(&Home::of_practice(&cluster), &cluster, None, args)
 }
 
 /// Adds the masters without a screen. Writes a run log, like every run.

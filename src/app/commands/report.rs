@@ -17,11 +17,13 @@ use crate::{
         exit::Code,
         output::{Stream, print_error, print_lines, print_messages},
         paths,
+        session::{Hosts, Session},
     },
     cluster::Cluster,
     engine::Outcome,
     inspect::json::cleaned,
     procedures::{RunLogDir, history::FullReport},
+    remote::script::lock::Lock,
 };
 
 /// Writes the report next to the run logs. `None` if there are none.
@@ -35,19 +37,35 @@ pub fn write(home: &paths::Home, cluster: &Cluster) -> Result<Option<PathBuf>, S
     Ok(Some(path))
 }
 
-/// Prints the report. Returns the exit code.
-pub fn print(home: &paths::Home, cluster: &Cluster, args: &ReportArgs) -> Code {
+/// Fetches the run logs of the other operators, and prints the report.
+pub async fn run(hosts: &Hosts, args: &ReportArgs) -> Code {
+    let mut lock = None;
+    if !args.local {
+        let masters = hosts.cluster().masters.target().map(|node| node.name.clone()).collect();
+        if let Some(fetched) = Session::new(hosts, super::no_tui::asker(), None).fetch_history(masters).await {
+            print_messages(
+                fetched.problem.map(|why| tr!("the report may lack the runs of other machines: {why}", why)),
+            );
+            lock = fetched.lock;
+        }
+    }
+    print(&hosts.home(), hosts.cluster(), lock, args)
+}
+
+/// Prints the report from the run logs on this machine. `lock` is that of a run that is working. Returns the exit code.
+pub fn print(home: &paths::Home, cluster: &Cluster, lock: Option<Lock>, args: &ReportArgs) -> Code {
     let run_logs = RunLogDir(home.run_logs(cluster));
     let failed = |why: String| {
         print_error(why);
         Outcome::Failed.code()
     };
-    let Some(report) = FullReport::open(&run_logs, cluster, &home.backups(cluster)).map_err(failed)? else {
+    let Some(mut report) = FullReport::open(&run_logs, cluster, &home.backups(cluster)).map_err(failed)? else {
         let name = &cluster.name;
         let path = run_logs.0.display();
         print_messages([tr!("no run logs of {name} in {cluster}", name, cluster = path)]);
         return Err(Outcome::Failed.code());
     };
+    report.lock = lock;
     let printed = match args.output {
         Output::Json => print_json(&Json(&report)),
         Output::Markdown => report.markdown(|part| {

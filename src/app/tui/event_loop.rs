@@ -93,6 +93,8 @@ pub(super) struct Stages {
     pub finished: Counts,
     /// The conclusion of the current run, see [`Engine::conclusion`](crate::engine::Engine::conclusion).
     pub conclusion: Option<String>,
+    /// The hosts whose entries leave the cluster file if the current run succeeds.
+    pub removed: Vec<crate::cluster::Node>,
 }
 
 pub(super) struct Tui<'t> {
@@ -208,7 +210,12 @@ impl<'t> Tui<'t> {
                 }
             };
             self.tell(Msg::Tick(Now { at: time.unwrap_or_else(Instant::now) - self.began, ..now(self.began) }));
-            let is_live = matches!(next, Some(Inner::Msg(Msg::Journal(_) | Msg::Etcd(..) | Msg::Nodes(..))));
+            let is_live = matches!(
+                next,
+                Some(Inner::Msg(
+                    Msg::Journal(_) | Msg::Etcd(..) | Msg::Vitals(..) | Msg::Nodes(..) | Msg::SystemPods(_)
+                ))
+            );
             if let Some(inner) = next {
                 self.inner(inner);
             }

@@ -75,12 +75,18 @@ impl Live {
         let nudge = self.nudge.subscribe();
         self.pollers = JoinSet::new();
         if let Some(etcd) = checked.etcd.clone() {
+            for host in etcd.access().addresses.keys() {
+                let name = host.clone();
+                let poller = |out| watch::vitals(etcd.clone(), host.clone(), out);
+                self.poll(to, move |vitals| Msg::Vitals(name.clone(), vitals, began.elapsed()), poller);
+            }
             self.poll(to, move |result| Msg::Etcd(result, began.elapsed()), |out| watch::etcd(etcd, out));
         }
         for node in cluster.masters.target() {
             let poller = |out| poll_master(cluster.clone(), remote.clone(), node.clone(), nudge.clone(), out);
             self.poll(to, move |host| Msg::Masters(vec![host], began.elapsed()), poller);
         }
+        self.poll(to, Msg::SystemPods, |out| watch::system_pods(cluster.clone(), remote.clone(), out));
         self.poll(to, Msg::Served, |out| watch::served(cluster.clone(), remote.clone(), nudge, out));
         self.poll(
             to,

@@ -186,6 +186,9 @@ impl Tui<'_> {
         let done = ready.outline.steps.iter().take_while(|step| matches!(step.ahead, Ahead::Done(_))).count();
         let Some(prepared) = ready.prepared.take() else { return };
         let hosts = ready.hosts.clone();
+        // A file that only the operator edits stays as it is.
+        let is_own_file = ready.outline.file.is_some() || hosts.cluster().path.starts_with(paths::config());
+        self.stages.removed = if is_own_file && !hosts.practice() { prepared.removed_hosts() } else { Vec::new() };
         hosts.begin_run(&prepared);
         let session = ready.session.clone();
         let checked = ready.checked.clone();
@@ -260,6 +263,7 @@ impl Tui<'_> {
     pub fn finish(&mut self, ending: Ending) {
         let stages = &mut self.stages;
         let Ending { outcome, why } = stages.finished.add(self.model.counts(), ending, stages.conclusion.as_deref());
+        let removed = std::mem::take(&mut stages.removed);
         let is_followed = outcome == Outcome::Done && stages.then.is_some();
         if !is_followed {
             *stages = Stages::default();
@@ -272,6 +276,16 @@ impl Tui<'_> {
             && let Err(why) = edit::revert(&file)
         {
             self.tell(Msg::Say(why));
+        }
+        if let Some(hosts) = self.visit.hosts.as_ref().filter(|_| outcome == Outcome::Done && !removed.is_empty()) {
+            let path = &hosts.cluster().path;
+            match edit::forget(path, &removed) {
+                Ok(false) => {}
+                Ok(true) => {
+                    self.tell(Msg::Say(tr!("The removed hosts are no longer in {path}.", path = path.display())));
+                }
+                Err(why) => self.tell(Msg::Say(why)),
+            }
         }
         match self.visit.hosts.as_ref().map(|hosts| report::write(&hosts.home(), hosts.cluster())) {
             Some(Ok(Some(path))) => self.tell(Msg::Report(path)),

@@ -81,6 +81,14 @@ impl Edit {
         Some(self.endpoint.iter().fold(new, |text, endpoint| set_endpoint(&text, endpoint)))
     }
 
+    /// The text without the `remove: true` entry of a host. `None` if it has none, or if that is the only entry of its list.
+    pub fn without_removed(text: &str, host: &HostName) -> Option<String> {
+        let is_it = |entry: &Entry| entry.has("name", host.plain()) && entry.has("remove", "true");
+        let mut lists = ["masters", "etcd"].into_iter().filter_map(|name| list(text, name));
+        let range = lists.find_map(|list| list.range_of(list.entries.iter().position(is_it)?, text))?;
+        Some([&text[..range.start], &text[range.end..]].concat())
+    }
+
     fn append_to(&self, list: &List, text: &str) -> Option<Replacement> {
         let insert = |at: usize, separator: &str| {
             let entry =
@@ -91,13 +99,32 @@ impl Edit {
             return Some(insert(text[..list.end].rfind('}')? + 1, ", "));
         }
         let dash = text[..list.entries.first()?.start].rfind('-')?;
-        // Comments after the last entry are about the next key.
-        let mut at = text[..list.end].trim_end().len();
-        while text[line_start(text, at)..].trim_start().starts_with('#') {
-            at = text[..line_start(text, at)].trim_end().len();
-        }
-        Some(insert(at, &format!("{}{} ", newline(text), &text[line_start(text, dash)..=dash])))
+        Some(insert(end_before(text, list.end), &format!("{}{} ", newline(text), &text[line_start(text, dash)..=dash])))
     }
+}
+
+impl List {
+    /// The text of an entry, with the separator that would be left over without it.
+    fn range_of(&self, index: usize, text: &str) -> Option<Range<usize>> {
+        let start = self.entries.get(index).filter(|_| self.entries.len() > 1)?.start;
+        let next = self.entries.get(index + 1).map(|next| next.start);
+        if text[self.end..].starts_with(']') {
+            let after_brace = |before: usize| Some(text[..before].rfind('}')? + 1);
+            return next.map(|next| start..next).or_else(|| Some(after_brace(start)?..after_brace(self.end)?));
+        }
+        let line_of_dash = |entry: usize| Some(line_start(text, text[..entry].rfind('-')?));
+        let end = end_before(text, next.map_or(Some(self.end), line_of_dash)?);
+        Some(text[..line_of_dash(start)?].trim_end().len()..end)
+    }
+}
+
+/// Where the last line before a position ends. Comments directly before it are about what follows, so they do not count.
+fn end_before(text: &str, position: usize) -> usize {
+    let mut at = text[..position].trim_end().len();
+    while text[line_start(text, at)..].trim_start().starts_with('#') {
+        at = text[..line_start(text, at)].trim_end().len();
+    }
+    at
 }
 
 impl Entry {
@@ -190,6 +217,25 @@ fn list(text: &str, name: &str) -> Option<List> {
 mod tests {
     use super::*;
     use crate::cluster::{Node, file::parse};
+
+    #[test]
+    fn the_entry_of_a_removed_master_goes_and_all_else_stays() {
+        let (old, one, two) = ("name: m2, remove: true", "{ name: m1 }", "{ name: m2 }");
+        for (before, after) in [
+            (
+                format!("\n  - {one} # a\n  - {{ {old} }} # b\n  # c\n  - {two}"),
+                format!("\n  - {one} # a\n  # c\n  - {two}"),
+            ),
+            (format!("\n- name: m2\n  remove: true\n  ssh:\n    port: 2\n- {one}"), format!("\n- {one}")),
+            (format!("\r\n- {one}\r\n- name: m2\r\n  remove: true"), format!("\r\n- {one}")),
+            (format!(" [{{ {old} }}, {one}]"), format!(" [{one}]")),
+            (format!(" [{one}, {{ {old} }}]"), format!(" [{one}]")),
+        ] {
+            let file = |masters: &str| format!("cluster: c\nmasters:{masters}\n# d\nworkers: []\n");
+            assert_eq!(Edit::without_removed(&file(&before), &HostName::new("m2")), Some(file(&after)));
+            assert_eq!(Edit::without_removed(&file(&after), &HostName::new("m2")), None);
+        }
+    }
 
     #[test]
     fn a_master_is_replaced_in_each_style_of_yaml_and_comments_stay() {

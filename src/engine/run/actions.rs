@@ -64,6 +64,10 @@ impl Engine {
             return Ok(safe);
         }
         self.log(Record::ActionIntent { step: name.clone(), act: index })?;
+        // An undo needs to know that a step has begun, and which of its own actions are done.
+        if index == 0 || undo::is_undo(step) {
+            self.share_log().await;
+        }
         self.send(Event::ActionStarted(id.clone(), index));
         let began = Instant::now();
         let (cx, mut arriving) = self.context();
@@ -83,7 +87,7 @@ impl Engine {
                     biased;
                     Some(progress) = arriving.recv() => progress,
                     Some(first) = announced.recv() => {
-                        self.record(&name, first, &mut announced);
+                        self.record(&name, first, &mut announced).await;
                         continue;
                     }
                     else => break,

@@ -58,10 +58,11 @@ impl Admit for Announcer {
 
 impl Engine {
     /// Writes one record for an announcement and all that wait behind it.
-    pub(super) fn record(&mut self, step: &str, first: Announcement, more: &mut UnboundedReceiver<Announcement>) {
+    pub(super) async fn record(&mut self, step: &str, first: Announcement, more: &mut UnboundedReceiver<Announcement>) {
         let mut all: Vec<_> = std::iter::once(first).chain(std::iter::from_fn(|| more.try_recv().ok())).collect();
         let intended = all.iter_mut().flat_map(|one| std::mem::take(&mut one.intended)).collect();
         if self.run_log.write(Record::Before { step: step.to_owned(), found: Vec::new(), intended }).is_ok() {
+            self.share_log().await;
             for Announcement { recorded, .. } in all {
                 let _ = recorded.send(());
             }

@@ -181,6 +181,10 @@ impl Engine {
             actions: plan.view.actions.iter().map(Shown::line).collect(),
             undo: plan.undo.clone(),
             changes: changes(&plan.view),
+            pace: match self.operator.style() {
+                Style::Prompts(pace) => Some(pace),
+                Style::Flags => None,
+            },
         })?;
         attempt.undo = undo::merged(&plan.undo, &attempt.undo);
         if let Some(at) = self.earlier.iter().position(|b| b.step == name && !b.done) {
@@ -211,6 +215,7 @@ impl Engine {
             Err((_, error)) => (Vec::new(), Some(error.to_string())),
         };
         self.log(Record::Outcome { step: name, results, error, milliseconds: millis(attempt.began) })?;
+        self.sharing.send(self.run_log.copy());
         let results =
             result.map_err(|(doing, error)| StepError::Failed { doing, error: Box::new(error), begun: true })?;
         self.send(Event::Verified(id.clone(), results));

@@ -23,6 +23,7 @@ use crate::{
         failure::{failure, unsure},
         questions::Style,
         run_log::Record,
+        share::Sharing,
         undo::{self, Begun},
     },
     guard::Guard,
@@ -44,6 +45,7 @@ pub struct Engine {
     pub operator: Arc<dyn Operator>,
     pub events: UnboundedSender<Event>,
     pub run_log: RunLog,
+    pub sharing: Sharing,
     /// Cluster lock. Acquired before the first step, released at the end.
     pub lock: Lease,
     /// Set on quit, SIGTERM and SIGHUP. The current step finishes, then the run stops.
@@ -86,12 +88,18 @@ impl Engine {
         run.at = if run.locked { 0 } else { done };
         let (Ok(ending) | Err(ending)) = self.run_steps(steps, &mut run).await;
         self.write_mark(ending.outcome, steps, run.locked).await;
-        if let Err(e) = self.lock.release().await {
-            self.send(Event::Note(tr!("could not release the cluster lock ({e}); it will expire automatically", e)));
-        }
         let inventory = self.advise(ending.outcome).await;
         // The outcome stays the same if this record can't be written. The exit code reports it anyway.
         let _ = self.run_log.write(Record::End { code: ending.outcome.code(), why: ending.why.clone(), inventory });
+        // Without the lock, a run log that has no end looks interrupted to the other operators.
+        if !self.sharing.finish(self.run_log.copy(), ending.outcome == Outcome::Done).await {
+            self.send(Event::Note(tr!(
+                "no master has stored the whole run log, so use this machine for a report or a rollback of this run"
+            )));
+        }
+        if let Err(e) = self.lock.release().await {
+            self.send(Event::Note(tr!("could not release the cluster lock ({e}); it will expire automatically", e)));
+        }
         self.send(Event::Finished(ending.outcome, ending.why.clone()));
         ending
     }
@@ -230,6 +238,11 @@ impl Engine {
 
     pub(super) fn log(&mut self, record: Record) -> Result<(), StepError> {
         self.run_log.write(record).map_err(StepError::RunLog)
+    }
+
+    /// Waits until a master has the run log, so that another machine can roll back what follows.
+    pub(super) async fn share_log(&mut self) {
+        self.sharing.flush(self.run_log.copy()).await;
     }
 
     pub(super) fn state(&self, id: &StepId, state: StepState) {

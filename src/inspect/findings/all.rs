@@ -34,8 +34,12 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     };
     // Certificates are checked by the hosts' clocks, not by the operator's, because the hosts use them.
     view.now = now.saturating_add(view.median_offset_ms().unwrap_or(0) / 1000);
+    // Without access to a master, the reason for that comes first.
+    let none_reached = view.current().next().is_none();
+    if none_reached {
+        hosts::check(&view);
+    }
     if let Err(why) = etcd {
-        let none_reached = view.current().next().is_none();
         let why = if none_reached { trs!("no existing master could be checked.") } else { why };
         view.on(None).block(
             Code::EtcdNoAnswer,
@@ -44,7 +48,9 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
             view.etcd_advice(trs!("On the existing masters, check `systemctl status etcd` and `journalctl -u etcd`. In the cluster file, check the addresses, ports and certificate paths.")),
         );
     }
-    hosts::check(&view);
+    if !none_reached {
+        hosts::check(&view);
+    }
     identity::check(&view);
     joining::check(&view, &observed.joining);
     parity::check(&view, &observed.parity);

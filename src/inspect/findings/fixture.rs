@@ -94,6 +94,7 @@ impl Base {
         let nodes = self.nodes.clone();
         let mut observed = Observed {
             backup: None,
+            backup_elsewhere: None,
             live: None,
             hosts,
             etcd,

@@ -177,6 +177,9 @@ fn advice(error: &RemoteError) -> String {
         | RemoteError::Busy { .. } => {
             trs!("Run the preflight check again. If it fails again, check the host's load, disk and network.")
         }
+        RemoteError::Unexpected { what, .. } if what == trs!("checking the host key") => {
+            trs!("Fix this on your own machine, then check again.")
+        }
         RemoteError::Failed { .. }
         | RemoteError::Dial { .. }
         | RemoteError::File(_)

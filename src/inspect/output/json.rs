@@ -62,11 +62,14 @@ fn proof(proof: &Proof) -> Value {
     })
 }
 
-pub(super) fn backup(Listed { path, summary, upload, .. }: &Listed) -> Value {
+pub(super) fn backup(Listed { path, summary, upload, taken_by, .. }: &Listed) -> Value {
     let taken = format!("{:.0}", summary.taken);
     let mut value = json!({ "file": path.to_string_lossy(), "taken": taken, "revision": summary.revision });
     if let Some(upload) = upload {
         value["uploaded"] = upload.succeeded.into();
+    }
+    if let Some(operator) = taken_by {
+        value["taken_by"] = operator.as_str().into();
     }
     value
 }

@@ -1,6 +1,7 @@
 //! The result of the check as text, as JSON, and as metrics.
 
 mod columns;
+pub mod condensed;
 pub mod json;
 pub mod overview;
 pub mod prometheus;

@@ -26,7 +26,7 @@ const fn gauge(name: &'static str, help: &'static str) -> Gauge {
 
 const COMPLETE: Gauge = gauge("check_complete", "Whether etcd and all hosts that stay could be read.");
 const TIME: Gauge = gauge("check_timestamp_seconds", "Time of the check.");
-const BACKUP: Gauge = gauge("backup_timestamp_seconds", "Time of the newest verified backup on this machine.");
+const BACKUP: Gauge = gauge("backup_timestamp_seconds", "Time of the newest verified backup.");
 const FINDINGS: Gauge = gauge("findings", "Number of findings.");
 const FINDING: Gauge = gauge("finding", "A finding that exists now.");
 const ACKNOWLEDGED: Gauge =

@@ -4,7 +4,7 @@
 use std::iter::{once, repeat};
 
 pub use super::tables::old_and_new;
-use super::{summary, tables};
+use super::{condensed::condensed, summary, tables};
 use crate::{
     cluster::Cluster,
     inspect::{Code, Finding, Observed, Severity},
@@ -30,8 +30,9 @@ pub enum Detail {
 /// since the epoch.
 pub fn show(cluster: &Cluster, observed: &Observed, now: i64, width: usize, detail: Detail) -> String {
     let text_width = width.min(WIDEST_TEXT);
-    let mut paragraphs = vec![verdict(cluster, observed)];
-    paragraphs.extend(findings(&observed.findings, text_width, detail));
+    let all = if detail == Detail::Full { observed.findings.clone() } else { condensed(cluster, &observed.findings) };
+    let mut paragraphs = vec![verdict(cluster, &all)];
+    paragraphs.extend(findings(&all, text_width, detail));
     paragraphs.push(summary::paragraph(cluster, observed, now, text_width, detail));
     match detail {
         Detail::Brief => paragraphs.push(tr!("Add --wide to see all findings in full, and the tables.")),
@@ -41,8 +42,8 @@ pub fn show(cluster: &Cluster, observed: &Observed, now: i64, width: usize, deta
     paragraphs.join("\n\n") + "\n"
 }
 
-fn verdict(cluster: &Cluster, observed: &Observed) -> String {
-    let count = |severity| observed.findings.iter().filter(|f| f.severity == severity).count();
+fn verdict(cluster: &Cluster, findings: &[Finding]) -> String {
+    let count = |severity| findings.iter().filter(|f| f.severity == severity).count();
     let blockers = tr!("{n} blocker" | "{n} blockers" % count(Severity::Block));
     let warnings = tr!("{n} warning" | "{n} warnings" % count(Severity::Warn));
     tr!("{cluster}: {blockers}, {warnings}", cluster = clean::line(&cluster.name), blockers, warnings)
@@ -57,14 +58,17 @@ fn findings(all: &[Finding], width: usize, detail: Detail) -> Vec<String> {
     let (urgent, lesser) =
         if is_blocked { (Severity::Block, Severity::Warn) } else { (Severity::Warn, Severity::Info) };
     // The summary has the first expiry.
-    let of = |severity| all.iter().filter(move |f| f.severity == severity && f.code != Code::CertFirst);
+    let of = |severity| {
+        all.iter().filter(move |f| f.severity == severity && f.code != Code::CertFirst && !f.is_about_a_run())
+    };
     // Without this note, the absence of a finding would suggest that the data is the same.
     let skipped = of(Severity::Info).filter(|f| is_blocked && f.code == Code::EtcdHashesUnknown);
     let acknowledged =
         of(Severity::Info).filter(|f| is_blocked && f.code != Code::EtcdHashesUnknown && f.acknowledged.is_some());
     let headlines: Vec<_> =
         of(lesser).chain(skipped).chain(acknowledged).map(|finding| headline(finding, width)).collect();
-    of(urgent).map(|finding| in_full(finding, width)).chain([headlines.join("\n")]).collect()
+    let runs = all.iter().filter(|finding| finding.is_about_a_run());
+    runs.chain(of(urgent)).map(|finding| in_full(finding, width)).chain([headlines.join("\n")]).collect()
 }
 
 pub(super) fn severity_label(severity: Severity) -> &'static str {

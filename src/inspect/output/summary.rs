@@ -30,10 +30,8 @@ pub(super) fn paragraph(cluster: &Cluster, observed: &Observed, now: i64, width:
     lines.extend(reboot(cluster, observed).map(|text| line(trs!("Reboot"), text)));
     lines.extend(tests(observed, detail).into_iter().map(|(label, text)| line(label, text)));
     if let Some(newest) = &observed.backup {
-        lines.push(line(
-            trs!("Backup"),
-            format!("{}: {}", crate::inspect::backup::age(newest, now), newest.path.display()),
-        ));
+        lines
+            .push(line(trs!("Backup"), format!("{}: {}", crate::inspect::backup::age(newest, now), newest.location())));
     }
     lines.join("\n")
 }

@@ -98,23 +98,38 @@ impl Served {
         let _ = http1::Builder::new().serve_connection(TokioIo::new(tls), service).await;
     }
 
-    /// Answers a request without gRPC. banister only asks for the version and the quota.
+    /// Answers a request without gRPC. banister only asks for the version and the metrics.
     async fn http(self, request: Request<Incoming>) -> Result<Response<String>, Infallible> {
         self.at.shared.awake(&self.at.host).await;
         let world = self.at.shared.lock_to_read();
         let process = world.etcd.process(&self.at.host, self.at.pid);
         let path = request.uri().path();
-        let Some(Process { version, config, .. }) = process.filter(|_| ["/version", "/metrics"].contains(&path)) else {
+        let Some(Process { version, config, cluster, .. }) =
+            process.filter(|_| ["/version", "/metrics"].contains(&path))
+        else {
             let mut response = Response::new("404 page not found\n".to_owned());
             *response.status_mut() = StatusCode::NOT_FOUND;
             return Ok(response);
         };
         if path == "/metrics" {
-            return Ok(Response::new(format!("etcd_server_quota_backend_bytes {:e}\n", config.quota)));
+            let elections = world.etcd.clusters.get(cluster).map_or(0, |cluster| cluster.term);
+            return Ok(Response::new(metrics(config.quota, elections, world.clock.now().as_secs())));
         }
         let cluster = format!("{}.{}.0", version.0, version.1);
         Ok(Response::new(format!("{{\"etcdserver\":\"{version}\",\"etcdcluster\":\"{cluster}\"}}")))
     }
+}
+
+/// The simulated disk takes 1.5 ms for each sync, once a second.
+fn metrics(quota: impl std::fmt::LowerExp, elections: u64, seconds: u64) -> String {
+    let syncs = ["wal_fsync", "backend_commit"].map(|kind| {
+        let name = format!("etcd_disk_{kind}_duration_seconds");
+        format!("{name}_bucket{{le=\"0.002\"}} {seconds}\n{name}_sum {}e-4\n{name}_count {seconds}\n", seconds * 15)
+    });
+    format!(
+        "etcd_server_quota_backend_bytes {quota:e}\netcd_server_leader_changes_seen_total {elections}\n{}",
+        syncs.concat()
+    )
 }
 
 /// Translates errors of rustls into the wording of Go.

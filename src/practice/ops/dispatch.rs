@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::{
-    Done, balancer, check_depth, components, container, databases, files, firewall, holders, lock, look, node_setup,
-    package, pods, restore, test_start, timer, tree, upkeep, users,
+    Done, balancer, check_depth, components, container, databases, files, firewall, history, holders, lock, look,
+    node_setup, package, pods, restore, test_start, timer, tree, upkeep, users,
 };
 use crate::{
     cluster::HostName,
     practice::host::Redirect,
     practice::{balancers, etcd::tools, kube, units, world::World},
-    remote::{Do, Look, Op, Put, op::UnitVerb},
+    remote::{Do, Look, Op, Put, op::UnitVerb, script},
 };
 
 /// Whether an operation reads standard input.
@@ -42,6 +42,8 @@ fn run_look(world: &World, name: &HostName, op: &Look) -> Result<Done, Done> {
     let Some(host) = world.hosts.get(name) else { return Ok(Done::default()) };
     Ok(match op {
         Look::Facts { ports, space, programs } => look::facts(world, host, ports, space, programs),
+        Look::History => history::list(host),
+        Look::ReadFile { path } if path.starts_with(script::history::DIR) => history::read(host, path),
         Look::ReadFile { path } | Look::ReadSecret { path } => look::read(host, path),
         Look::Stat { paths } => look::stat(host, paths),
         Look::StatSmall { paths, trees } => look::stat_small(host, paths, trees),
@@ -204,6 +206,7 @@ fn run_put(world: &mut World, name: &HostName, op: &Put, input: &[u8]) -> Result
             files::write(host, path, content.bytes(), *mode, owner, &content.sha256(), Some(backup))?;
             balancer::reload(world, name, balancer, path, before)?;
         }
+        Put::KeepHistory { name, offset, content } => history::keep(host, name, *offset, content)?,
         Put::UnpackTree { path } => tree::unpack(host, path, input)?,
         Put::TestNginx { container, file, content } => {
             return container::nginx_test(world, name, container, file, content);

@@ -8,6 +8,7 @@ mod dispatch;
 mod done;
 mod files;
 mod firewall;
+mod history;
 mod holders;
 pub mod lock;
 pub mod look;

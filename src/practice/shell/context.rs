@@ -58,11 +58,21 @@ pub struct Terminal {
     pub status: u32,
     /// Counts the connections to the API, so that the masters behind an endpoint take turns.
     pub connections: usize,
+    /// The lines that the trainee has typed.
+    pub history: Vec<String>,
 }
 
 impl Terminal {
     pub fn new(login: Login) -> Self {
-        Self { login, outer: Vec::new(), secrets: Secrets::default(), document: None, status: 0, connections: 0 }
+        Self {
+            login,
+            outer: Vec::new(),
+            secrets: Secrets::default(),
+            document: None,
+            status: 0,
+            connections: 0,
+            history: Vec::new(),
+        }
     }
 }
 

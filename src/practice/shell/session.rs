@@ -59,6 +59,7 @@ impl Shell {
     }
 
     pub fn run(&mut self, line: &str) -> Exchange {
+        self.terminal.history.push(line.to_owned());
         self.exchange(line, |cx| interpreter::run(cx, line))
     }
 

@@ -48,12 +48,12 @@ impl Effects {
 }
 
 impl Runs {
-    fn has_rollback(&self) -> bool {
+    pub(super) fn has_rollback(&self) -> bool {
         self.undoable > 0 && self.damage().is_none()
     }
 
     /// Whether the cluster still has something of this change, or may have.
-    fn is_in_effect(&self) -> bool {
+    pub(super) fn is_in_effect(&self) -> bool {
         self.has_changes() || !self.effects.steps.is_empty() || self.damage().is_some()
     }
 

@@ -1,6 +1,6 @@
 //! Tells the runs on the live cluster from those on another one with the same name.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 
@@ -57,6 +57,24 @@ impl History {
 
     pub(in crate::procedures) fn for_undo(&self) -> Choice<'_> {
         Choice::among(&self.own)
+    }
+
+    /// The run logs of the latest changes, which all masters should have.
+    pub(in crate::procedures) fn recent_logs(&self) -> Vec<PathBuf> {
+        const RECENT: usize = 20;
+        let changes = self.own.iter().filter(|runs| runs.has_approval).rev().take(RECENT);
+        let mut logs: Vec<_> = changes.flat_map(|runs| &runs.logs).map(|log| log.name.clone()).collect();
+        logs.sort();
+        logs
+    }
+
+    /// Whether anyone else has changed the cluster. The latest change may then not be the one that `operator` expects.
+    pub(in crate::procedures) fn has_others_than(&self, operator: &str) -> bool {
+        self.own.iter().flat_map(Runs::working_logs).any(|log| log.operator != operator)
+    }
+
+    pub(in crate::procedures) fn is_interrupted(&self) -> bool {
+        super::summary::last_unfinished(&self.own).is_some()
     }
 
     fn latest(&self) -> Option<&Runs> {

@@ -1,6 +1,8 @@
 //! What the run logs tell about earlier runs: which one to continue, and what an undo reverses.
 
+mod activity;
 mod choice;
+mod fetch;
 mod live;
 mod outdated;
 mod report;
@@ -10,6 +12,9 @@ mod summary;
 mod tests;
 mod undoable;
 
+pub use activity::add_findings;
+pub(super) use activity::run_id;
+pub use fetch::{Fetched, fetch};
 pub use live::History;
 pub use report::FullReport;
 pub(super) use runs::Continued;

@@ -10,11 +10,14 @@ use crate::{
     cluster::{BackupName, Cluster, backup_name},
     engine::report::{Report, Run, report},
     procedures::RunLogs,
+    remote::script::lock::Lock,
 };
 
 pub struct FullReport<'a> {
     /// All fields except the runs.
     pub frame: Report,
+    /// The cluster lock, if a run is known to be working.
+    pub lock: Option<Lock>,
     changes: Vec<Runs>,
     run_logs: &'a dyn RunLogs,
 }
@@ -36,10 +39,9 @@ impl<'a> FullReport<'a> {
         if BackupName::parse(&frame.stamp).is_some_and(|name| name.procedure == backup_name::ROTATE) {
             frame.undo.clear();
         }
-        if frame.cluster.is_empty() {
-            frame.cluster.clone_from(&cluster.name);
-        }
-        Ok(Some(Self { frame, changes, run_logs }))
+        // A colleague can have a different name for the cluster.
+        frame.cluster.clone_from(&cluster.name);
+        Ok(Some(Self { frame, lock: None, changes, run_logs }))
     }
 
     /// Passes each run to `visit`, oldest first.
@@ -54,6 +56,7 @@ impl<'a> FullReport<'a> {
             let mut report = report_of(change, self.run_logs, String::new())?;
             for (run, log) in report.runs.iter_mut().zip(&change.logs) {
                 run.findings.extend(log.damage.iter().map(|why| format!("warning: {why}")));
+                run.is_running = run.end.is_none() && self.lock.as_ref().is_some_and(|lock| log.holds(lock));
             }
             together.iter().filter_map(|position| report.runs.get(position.run)).try_for_each(&mut visit)?;
         }

@@ -11,7 +11,7 @@ use super::{choice::Effects, outdated::Retention, undoable::Undoable};
 use crate::{
     cluster::{BackupName, Cluster},
     engine::{
-        About, extend_ledger,
+        About, Pace, extend_ledger,
         run_log::{Line, Record, VERSION, current_kind},
         undo::{Begun, keep_etcd_data, undone},
     },
@@ -41,15 +41,53 @@ pub struct Runs {
     pub(super) last_activity: Option<Activity>,
     pub(super) finished_steps: usize,
     pub(super) finished_undo_steps: usize,
+    /// The pace of the last approval.
+    pub(super) pace: Option<Pace>,
 }
 
 /// The log of one run.
+#[derive(Default)]
 pub(super) struct Log {
-    name: PathBuf,
+    pub name: PathBuf,
+    /// As `user@host`.
+    pub operator: String,
+    pub last_step: Option<LastStep>,
+    pub last_time: Option<Timestamp>,
+    /// It is false if the run was killed, or is still working.
+    pub has_ended: bool,
     pub cluster_file: PathBuf,
     pub began: Option<Timestamp>,
     /// Why some of its lines cannot be read.
     pub damage: Option<String>,
+}
+
+/// The last step that a run has begun.
+pub(super) struct LastStep {
+    pub name: String,
+    pub has_succeeded: bool,
+}
+
+impl Log {
+    fn of(name: PathBuf, lines: &[Line], damage: Option<String>) -> Self {
+        let mut log =
+            Self { name, damage, last_time: lines.last().and_then(|line| line.at.parse().ok()), ..Self::default() };
+        for Line { at, record, .. } in lines {
+            match record {
+                Record::Run { file, operator, .. } if log.operator.is_empty() => {
+                    (log.cluster_file, log.operator, log.began) = (file.clone(), operator.clone(), at.parse().ok());
+                }
+                Record::Intent { step, .. } => {
+                    log.last_step = Some(LastStep { name: step.clone(), has_succeeded: false });
+                }
+                Record::Outcome { step, error, .. } => {
+                    log.last_step = Some(LastStep { name: step.clone(), has_succeeded: error.is_none() });
+                }
+                Record::End { .. } => log.has_ended = true,
+                _ => {}
+            }
+        }
+        log
+    }
 }
 
 /// A record that decides whether work is left. A run without an approval has none, because it has changed nothing.
@@ -148,8 +186,9 @@ impl Runs {
         self.last_time = line.at.parse().ok();
         self.retention.add(&line.record);
         match &line.record {
-            Record::Intent { step, confirmed_by, .. } => {
+            Record::Intent { step, confirmed_by, pace, .. } => {
                 self.has_approval = true;
+                self.pace = *pace;
                 // The undo of a failed step belongs to its run.
                 let is_undo = undone(step).is_some() && confirmed_by != "undo";
                 self.add_activity(if is_undo { ActivityKind::Undo } else { ActivityKind::Change });
@@ -231,7 +270,7 @@ pub(super) fn read_runs(run_logs: &dyn RunLogs, cluster: &Cluster) -> Result<Vec
             Ok(lines) => (lines, None),
             Err(why) => (salvage(run_logs, &name), Some(why)),
         };
-        let Some(Line { at, record: Record::Run { stamp, file, .. }, .. }) = lines.first() else { continue };
+        let Some(Line { record: Record::Run { stamp, .. }, .. }) = lines.first() else { continue };
         let index = find_or_add(&mut all, stamp, identity_in(&lines, cluster), &cluster.backup_dir);
         let runs = &mut all[index];
         if current.replace(index) != Some(index) {
@@ -239,7 +278,7 @@ pub(super) fn read_runs(run_logs: &dyn RunLogs, cluster: &Cluster) -> Result<Vec
             runs.replay(run_logs, |earlier| undoable.add(&earlier))?;
         }
         runs.effects.add(position, &lines, damage.is_some());
-        runs.logs.push(Log { name, cluster_file: file.clone(), began: at.parse().ok(), damage });
+        runs.logs.push(Log::of(name, &lines, damage));
         keep_etcd_data(&mut lines, &runs.backup_dir);
         undoable.add(&lines);
         runs.undoable = undoable.steps.len();

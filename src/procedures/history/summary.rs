@@ -8,15 +8,16 @@ use super::{
 };
 use crate::{
     cluster::Cluster,
+    engine::Pace,
     procedures::{Goal, RunLogs, Undo},
 };
 
-/// The cluster file that the latest run has used.
+/// The existing cluster file that the latest run has used.
 pub fn cluster_file(run_logs: &dyn RunLogs) -> Option<PathBuf> {
     let all = read_runs(run_logs, &Cluster::default()).ok()?;
     let logs = all[latest_in(&all)?].logs.iter().chain(all.iter().rev().flat_map(|runs| &runs.logs));
-    // A damaged run log may have lost the path.
-    logs.map(|log| &log.cluster_file).find(|file| !file.as_os_str().is_empty()).cloned()
+    // A damaged run log may have lost the path, and that of another machine names a file that is not here.
+    logs.map(|log| &log.cluster_file).find(|file| file.is_file()).cloned()
 }
 
 /// Whether there is something to undo or to continue.
@@ -35,6 +36,8 @@ pub struct Stopped {
     pub goal: Goal,
     /// Number of its finished steps.
     pub done: usize,
+    /// `None` if it had no prompts.
+    pub pace: Option<Pace>,
 }
 
 pub fn summary(run_logs: &dyn RunLogs, cluster: &Cluster) -> Summary {
@@ -49,7 +52,7 @@ pub fn summary(run_logs: &dyn RunLogs, cluster: &Cluster) -> Summary {
 }
 
 /// Why the procedure of these runs would refuse their undo, as far as that is known without the hosts.
-fn refusal(runs: &Runs, cluster: &Cluster) -> Option<String> {
+pub(super) fn refusal(runs: &Runs, cluster: &Cluster) -> Option<String> {
     let goal = Goal::of_known_backup(&runs.backup_name)?;
     if matches!(goal, Goal::Extend(_)) && runs.retention.restores_expired_certs() {
         return Some(tr!("the old CA certificates have expired"));
@@ -62,13 +65,18 @@ fn refusal(runs: &Runs, cluster: &Cluster) -> Option<String> {
     })
 }
 
-fn find_stopped(all: &[Runs]) -> Option<Stopped> {
+/// The runs with the latest activity, unless that was a completion. A complete run ends all earlier ones.
+pub(super) fn last_unfinished(all: &[Runs]) -> Option<(&Runs, ActivityKind)> {
     let (runs, last) =
         all.iter().filter_map(|runs| Some((runs, runs.last_activity?))).max_by_key(|(_, last)| last.at)?;
-    match last.kind {
-        ActivityKind::Change => Some(Stopped { goal: Goal::of_backup(&runs.backup_name), done: runs.finished_steps }),
-        ActivityKind::Undo => Some(Stopped { goal: Undo.into(), done: runs.finished_undo_steps }),
-        // A complete run ends all earlier ones.
-        ActivityKind::Completion => None,
-    }
+    (!matches!(last.kind, ActivityKind::Completion)).then_some((runs, last.kind))
+}
+
+fn find_stopped(all: &[Runs]) -> Option<Stopped> {
+    let (runs, kind) = last_unfinished(all)?;
+    let (goal, done) = match kind {
+        ActivityKind::Undo => (Undo.into(), runs.finished_undo_steps),
+        _ => (Goal::of_backup(&runs.backup_name), runs.finished_steps),
+    };
+    Some(Stopped { goal, done, pace: runs.pace })
 }

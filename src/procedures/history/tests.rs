@@ -22,6 +22,7 @@ fn intent(step: &str) -> Record {
         actions: Vec::new(),
         undo: vec![UndoAction::run(&HostName::new("m2"), Do::DaemonReload)],
         changes: Vec::new(),
+        pace: None,
     }
 }
 

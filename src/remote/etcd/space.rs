@@ -9,13 +9,7 @@ use futures::{
 };
 
 use super::{EtcdApi, EtcdError, EtcdLook, Member, Membership, Refusal, error::translate, look::HEALTH_KEY};
-use crate::{
-    cluster::HostName,
-    remote::{
-        Route, timeout,
-        tls::{HttpRequest, Method},
-    },
-};
+use crate::remote::timeout;
 
 /// Time for work on the whole database.
 const REWRITE_WITHIN: Duration = Duration::from_mins(15);
@@ -40,20 +34,6 @@ impl EtcdLook {
         member: &Member,
     ) -> Result<BoxStream<'static, Result<Vec<u8>, EtcdError>>, EtcdError> {
         self.0.snapshot(seen, member).await
-    }
-
-    /// The quota that the member on a host reports in its metrics, in bytes.
-    pub async fn quota(&self, host: &HostName) -> Result<u64, String> {
-        let Route { via, target } = self.0.route(host).map_err(|error| error.to_string())?;
-        let stream = self.0.remote.dial(&via, target).await.map_err(|error| error.to_string())?;
-        let request = HttpRequest { to: target, method: Method::GET, path: "/metrics", bearer: None, body: None };
-        let (_, metrics) = self.access().tls.https_send(stream, request).await.map_err(|error| error.to_string())?;
-        let value = |line: &str| line.strip_prefix("etcd_server_quota_backend_bytes ")?.parse::<f64>().ok();
-        let quota = String::from_utf8_lossy(&metrics)
-            .lines()
-            .find_map(value)
-            .and_then(|bytes| format!("{bytes:.0}").parse().ok());
-        quota.ok_or_else(|| tr!("etcd's metrics do not include its quota"))
     }
 
     /// Whether all revisions before this one are gone.

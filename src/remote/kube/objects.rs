@@ -141,7 +141,7 @@ impl Node {
 }
 
 impl Pod {
-    pub(super) fn read(value: &Value) -> Option<Self> {
+    pub(crate) fn read(value: &Value) -> Option<Self> {
         let meta = &value["metadata"];
         let status = &value["status"];
         let leaving = !meta["deletionTimestamp"].is_null();

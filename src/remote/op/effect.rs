@@ -191,7 +191,7 @@ impl Put {
             Self::ReloadBalancer { path, content, backup, .. } => {
                 vec![writes(path, content.sha256(), Some(backup)), Effect::Restarts(Service::Balancer(path.clone()))]
             }
-            Self::UnpackTree { .. } | Self::TestNginx { .. } => vec![Effect::Adds],
+            Self::UnpackTree { .. } | Self::TestNginx { .. } | Self::KeepHistory { .. } => vec![Effect::Adds],
         }
     }
 }

@@ -243,6 +243,8 @@ pub enum Look {
     Resolve {
         name: String,
     },
+    /// Lists the run logs that a master keeps, as `SIZE NAME` lines.
+    History,
     /// Runs several operations that need no time; [`split`](crate::remote::script::shell::split) finds their answers. The mark is
     /// a word that no host knows before.
     Several {
@@ -329,6 +331,7 @@ impl Look {
             Self::Holders { .. } => trs!("list the processes that mount or reference certificates").into(),
             Self::Accounts { keys } => tr!("look up the users and groups {keys}", keys = keys.join(", ")),
             Self::Owners { .. } => tr!("list the owners of the files to copy"),
+            Self::History => trs!("list the run logs").into(),
             Self::Homes => trs!("read the home directories").into(),
             Self::ContainerState { container, file } => {
                 tr!("check container {container} and its {file}", container, file = file.display())

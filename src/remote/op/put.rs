@@ -30,6 +30,9 @@ pub enum Put {
     /// Unpacks the stream of [`Look::PackTree`](super::Look::PackTree) from standard input to a new [`staging`]
     /// directory next to `path`.
     UnpackTree { path: PathBuf },
+    /// Stores a part of a file in the [history](crate::remote::script::history). It fails unless `offset` is 0 or the size of
+    /// that file.
+    KeepHistory { name: String, offset: usize, content: bytes::Bytes },
     /// Tests a new configuration with `nginx -t` in a second container with the same settings. `file` is the
     /// configuration file on the host. Does not touch the running container.
     TestNginx { container: String, file: PathBuf, content: String },
@@ -53,7 +56,7 @@ impl Put {
     /// In seconds; see [`Op::deadline`](super::Op::deadline).
     pub(super) fn deadline(&self) -> u64 {
         match self {
-            Self::WriteFile { .. } => 60,
+            Self::WriteFile { .. } | Self::KeepHistory { .. } => 60,
             Self::TestNginx { .. } | Self::ReloadNginx { .. } | Self::ReloadBalancer { .. } => 90,
             Self::ReceiveFile { .. } | Self::WriteFiles { .. } => 600,
             Self::UnpackTree { .. } => 1800,
@@ -81,6 +84,7 @@ impl Put {
                     paths = some_of(&files.iter().map(|file| file.path.display().to_string()).collect::<Vec<_>>())
                 )
             }
+            Self::KeepHistory { name, .. } => tr!("store {name} in the history", name),
             Self::UnpackTree { path } => tr!("unpack into {root}", root = staging(path).display()),
             Self::TestNginx { container, file, .. } => {
                 tr!("nginx -t on the new {file}, in the image of {container}", file = file.display(), container)
@@ -98,6 +102,7 @@ impl Put {
                 Some(SecretBytes::new(lines.chain(["end.\n".into()]).collect::<String>().into_bytes()))
             }
             Self::TestNginx { content, .. } => Some(SecretBytes::new(content.clone().into_bytes())),
+            Self::KeepHistory { content, .. } => Some(SecretBytes::new(content.to_vec())),
             Self::ReceiveFile { .. } | Self::UnpackTree { .. } => None,
         }
     }

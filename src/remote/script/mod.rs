@@ -13,6 +13,7 @@ pub mod facts;
 pub mod files;
 pub mod filter;
 pub mod firewall;
+pub mod history;
 pub mod holders;
 pub mod kubeadm;
 pub mod lock;

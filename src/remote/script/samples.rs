@@ -124,6 +124,7 @@ impl Setup {
                    KubeadmPhases,
                    PodTraffic { goals: vec![super::traffic::Goal { address: [10, 96, 0, 10].into(), port: 53, packet: vec![0, 1] }] },
                    Drops,
+                   History,
                    DiskUsage { dirs: vec!["/var/lib/kubelet".into()] },
                    Upgrade(Box::new(if self.is_full {
                        crate::remote::op::UpgradeLook::Offered { minors: vec![36] }
@@ -274,6 +275,7 @@ impl Setup {
         every_variant! { Put:
             WriteFile { path: path("file"), content: content(), mode, owner: Owner::root(), backup: backup() },
             ReceiveFile { path: path("new"), mode, owner: Owner::root(), sha256: content().sha256(), backup: backup() },
+            KeepHistory { name: word(), offset: 2, content: "new".into() },
             UnpackTree { path: path("dir") },
             TestNginx { container: word(), file: path("file"), content: "new".into() },
             WriteFiles {

@@ -105,6 +105,7 @@ impl Look {
             Self::KubeadmManifest { program, config } => kubeadm::manifest_script(*program, config),
             Self::TestStart(test) => super::probation::test_start(test),
             Self::Upgrade(look) => look.script(),
+            Self::History => super::history::list(),
             Self::Boot(question) => super::boot::read(question),
             Self::PodTraffic { goals } => super::traffic::script(goals),
             Self::Drops => super::traffic::drops_script(),
@@ -250,6 +251,7 @@ impl Put {
                     .then(balancer::reload_with(balancer, tolerated.as_deref()))
                     .render()
             }
+            Self::KeepHistory { name, offset, content } => super::history::keep(name, *offset, content.len()),
             Self::UnpackTree { path } => tree::unpack(path),
             Self::TestNginx { container, file, .. } => container::nginx_test(container, file),
         }

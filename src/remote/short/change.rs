@@ -77,7 +77,7 @@ impl Do {
             Self::RemovePackages { manager, packages } => format!("{} remove -y {}", manager.word(), words(packages)),
             Self::SnapshotSave { access, path } => {
                 let dir = file(path.parent().unwrap_or(path));
-                let etcdctl = file(access.bin.join("etcdctl"));
+                let etcdctl = super::etcd::binary(&access.bin.join("etcdctl"));
                 let save = format!("install -d -m 700 {dir} && {etcdctl} snapshot save {}", file(path));
                 return vec![etcdctl_variables(access), save];
             }

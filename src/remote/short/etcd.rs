@@ -21,7 +21,15 @@ pub fn etcdctl_variables(access: &EtcdctlAccess) -> String {
 
 /// `etcdutl snapshot`, or `etcdctl snapshot` in versions that have no `etcdutl`.
 pub(super) fn snapshot_tool(bin: &Path) -> String {
-    format!(r#"ETCDCTL_API=3 "$(ls {}/etcd?tl | tail -1)" snapshot"#, file(bin))
+    format!(r#"ETCDCTL_API=3 "$(ls {}/etcd?tl | tail -1)" snapshot"#, binary(bin))
+}
+
+/// Quotes the path of etcd's binaries. If they are in its container, it looks up the process, whose ID changes with each restart.
+pub(super) fn binary(path: &Path) -> String {
+    match path.to_str().and_then(|path| path.strip_prefix("/proc/")?.split_once("/root/")) {
+        Some((_, inside)) => format!("/proc/$(pgrep -oxu root etcd)/root/{}", word(inside)),
+        None => file(path),
+    }
 }
 
 impl RestoreOp {

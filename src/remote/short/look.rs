@@ -59,6 +59,7 @@ impl Look {
             Self::Holders { files: paths } => {
                 format!(r"printf '%s\n' {} | grep -lFf - /proc/*/mountinfo /proc/*/cmdline", files(paths))
             }
+            Self::History => format!("ls -l {}", crate::remote::script::history::DIR),
             Self::Homes => r#"getent passwd root "${SUDO_USER:-root}""#.into(),
             Self::Accounts { keys } => format!("getent passwd -- {0}; getent group -- {0}", words(keys)),
             Self::ContainerState { container, .. } => format!("docker inspect {}", operand(container)),

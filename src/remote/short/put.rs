@@ -31,6 +31,7 @@ impl Put {
                 files.iter().map(|one| tr!("# write {path}", path = file(&one.path))).collect()
             }
             Self::ReceiveFile { path, mode, owner, .. } => vec![install(path, *mode, owner)],
+            Self::KeepHistory { .. } => Vec::new(),
             Self::UnpackTree { path } => vec![format!("mkdir -p {0} && tar -xpC {0}", file(staging(path)))],
             Self::TestNginx { container, .. } => vec![format!("docker exec {} nginx -t", operand(container))],
             Self::ReloadNginx { container, path, .. } => {

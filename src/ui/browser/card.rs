@@ -4,11 +4,11 @@ use super::{Entry, Work, purpose};
 use crate::{
     cluster::Cluster,
     engine::event::StepState,
+    lang::ranges,
     ui::{
         brief::{self, distinct, grouped},
         details,
         draw::{Lines, Tone, span},
-        hosts::ranges,
         steps::Diff,
         text,
     },

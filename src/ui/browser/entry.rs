@@ -8,7 +8,8 @@ use crate::{
         event::StepState,
         texts::{self, StepText},
     },
-    ui::{brief::distinct, hosts::ranges, steps::StepRow},
+    lang::ranges,
+    ui::{brief::distinct, steps::StepRow},
 };
 
 #[derive(Debug, Clone)]

@@ -9,10 +9,10 @@ use crate::{
         edits,
         plan::{CertChange, FileDiff},
     },
+    lang::ranges,
     remote::clean,
     ui::{
         brief::grouped,
-        hosts::ranges,
         steps::{DiffLine, StepRow},
     },
 };

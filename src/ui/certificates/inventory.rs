@@ -6,8 +6,9 @@ use super::{File, SanDiff, files, sans};
 use crate::{
     cluster::{HostName, Role},
     inspect::{HostObserved, is_rotated},
+    lang::ranges,
     pki::San,
-    ui::{draw::Tone, hosts::ranges, model::Model},
+    ui::{draw::Tone, model::Model},
 };
 
 #[derive(Debug, Clone, Default)]

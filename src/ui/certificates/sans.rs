@@ -8,8 +8,9 @@ use std::{
 use super::{CertId, File, files};
 use crate::{
     cluster::{Cluster, HostName, Installed, Role},
+    lang::ranges,
     pki::San,
-    ui::{brief::grouped, draw::Tone, hosts::ranges, model::Model},
+    ui::{brief::grouped, draw::Tone, model::Model},
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

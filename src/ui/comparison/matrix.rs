@@ -91,7 +91,7 @@ impl Matrix {
         let system = row("system", &seen, |s| Some(s.facts.os.clone()).filter(|os| !os.is_empty()));
         let host = Section { title: trs!("host"), rows: vec![system, clock(&seen)], alike: 0 };
         let (flag_rows, alike) = flags::rows(cluster, &masters, |s| s.etcd.as_ref()?.flags.clone());
-        let mut rows = etcd(&seen);
+        let mut rows = etcd(cluster, &seen);
         // kubeadm writes the members that existed when a master joined.
         rows.extend(
             flag_rows
@@ -127,18 +127,20 @@ const COMPONENTS: [(Program, &str); 3] = [
     (Program::Scheduler, mark!("kube-scheduler flags")),
 ];
 
-fn etcd(seen: &[Option<&HostSeen>]) -> Vec<Row> {
-    let mut rows = vec![
-        row("etcd-version", seen, |s| s.etcd.as_ref()?.version.clone()),
-        row("etcd-unit", seen, |s| {
+fn etcd(cluster: &Cluster, seen: &[Option<&HostSeen>]) -> Vec<Row> {
+    let mut rows = vec![row("etcd-version", seen, |s| s.etcd.as_ref()?.version.clone())];
+    if cluster.etcd_runs() == EtcdRuns::Unit {
+        rows.push(row("etcd-unit", seen, |s| {
             let unit = &installed(s)?.unit;
             let enabled = if unit.enabled == "enabled" { "" } else { " !enabled" };
             Some(format!("{}{enabled}", unit.active))
-        }),
-        row("etcd-restarts", seen, |s| Some(installed(s)?.unit.restarts.to_string())),
+        }));
+        rows.push(row("etcd-restarts", seen, |s| Some(installed(s)?.unit.restarts.to_string())));
+    }
+    rows.extend([
         row("ca", seen, |s| Some(fingerprint(installed(s)?.ca.as_ref()?, |c| &c.fingerprint))),
         row("ca-key", seen, |s| Some(if installed(s)?.ca_key? { trs!("yes") } else { trs!("unusable") }.to_owned())),
-    ];
+    ]);
     for (key, pair) in [("server", EtcdPair::Server), ("peer", EtcdPair::Peer), ("client", EtcdPair::Client)] {
         let print = |s: &HostSeen| Some(fingerprint(installed(s)?.certs.get(&pair)?, |c| &c.key_fingerprint));
         let all: Vec<_> = seen.iter().flatten().filter_map(|s| print(s)).collect();

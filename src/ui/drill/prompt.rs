@@ -161,14 +161,6 @@ fn submit(task: &mut Task) -> Option<DrillWish> {
             task.prompt.scrollback.clear();
             return None;
         }
-        "history" => task
-            .prompt
-            .history
-            .iter()
-            .zip(1..)
-            .map(|(line, at)| format!("{at:5}  {line}"))
-            .collect::<Vec<_>>()
-            .join("\n"),
         "task" => format!("{}\n{}", task.drill.story.get(), task_page::instruction(task)),
         "hint" => {
             let hint = task.next_hint();
@@ -178,7 +170,7 @@ fn submit(task: &mut Task) -> Option<DrillWish> {
         _ => return Some(DrillWish::Run(line)),
     };
     task.prompt.print(&format!("{}{line}", task.prompt.lead), Tone::Strong);
-    task.prompt.print(&answer, if line == "history" { Tone::Plain } else { Tone::Active });
+    task.prompt.print(&answer, Tone::Active);
     wish
 }
 

@@ -172,6 +172,11 @@ impl Journal {
         self.pause.and_then(|pause| self.shown.range(pause.cursor..).next()).or(self.shown.last()).copied()
     }
 
+    /// The entry that has the cursor.
+    pub fn selected(&self) -> Option<&Entry> {
+        self.entries.get(&self.cursor()?)
+    }
+
     /// The entries of a view with this many rows, oldest first. They include the cursor.
     pub fn window(&self, rows: usize) -> Vec<(Position, &Entry)> {
         let Some(cursor) = self.cursor() else { return Vec::new() };

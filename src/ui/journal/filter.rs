@@ -1,5 +1,7 @@
 //! Selects log entries by host, component and level.
 
+use std::collections::BTreeSet;
+
 use super::Entry;
 use crate::{cluster::HostName, inspect::outage::Level, watch::Source};
 
@@ -11,6 +13,8 @@ pub struct Filter {
     pub component: Option<String>,
     /// The lowest level that is shown.
     pub level: Level,
+    /// The [patterns](Entry::pattern) of the messages that are hidden.
+    pub muted: BTreeSet<u64>,
 }
 
 impl Filter {
@@ -24,7 +28,9 @@ impl Filter {
     }
 
     pub(super) fn accepts(&self, entry: &Entry) -> bool {
-        entry.level >= self.level && self.covers(&entry.source)
+        entry.level >= self.level
+            && self.covers(&entry.source)
+            && (self.muted.is_empty() || !self.muted.contains(&entry.pattern()))
     }
 
     pub fn describe(&self) -> String {
@@ -35,7 +41,8 @@ impl Filter {
             Level::Warning => trs!("warnings and errors"),
             Level::Error | Level::Fatal => trs!("errors only"),
         };
-        format!("{host} · {component} · {level}")
+        let filter = format!("{host} · {component} · {level}");
+        if self.muted.is_empty() { filter } else { tr!("{filter} · {count} muted", filter, count = self.muted.len()) }
     }
 }
 

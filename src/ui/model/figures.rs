@@ -21,13 +21,22 @@ pub struct SinceCheck {
 impl Model {
     /// All findings, the worst first. There are none while a drill hides them.
     pub(in crate::ui) fn findings(&self) -> impl Iterator<Item = &Finding> {
-        let checked = self.observed.iter().flat_map(|_| &self.reported);
+        self.with_step_blockers(&self.condensed)
+    }
+
+    /// Like [`Self::findings`], with one for each host.
+    pub(in crate::ui) fn findings_by_host(&self) -> impl Iterator<Item = &Finding> {
+        self.with_step_blockers(&self.reported)
+    }
+
+    fn with_step_blockers<'m>(&'m self, checked: &'m [Finding]) -> impl Iterator<Item = &'m Finding> {
         self.since_check.step_blockers.iter().chain(checked).filter(|_| !self.holds_back())
     }
 
     /// A later check can report the same problem with different figures in its text.
     pub(in crate::ui) fn finding(&self, id: &FindingId) -> Option<&Finding> {
-        let alike = self.findings().filter(|finding| finding.code == id.code && finding.host == id.host);
+        let all = self.findings().chain(self.findings_by_host());
+        let alike = all.filter(|finding| finding.code == id.code && finding.host == id.host);
         alike.min_by_key(|finding| finding.what != id.what)
     }
 

@@ -8,7 +8,7 @@ use std::{
 use crate::{
     cluster::HostName,
     inspect::{HostObserved, NodesSeen, Ready},
-    remote::etcd::Membership,
+    remote::etcd::{Membership, Vitals},
     ui::comparison::Matrix,
     watch::{Port, PortSeen},
 };
@@ -21,6 +21,8 @@ pub(in crate::ui) struct Etcd {
     pub error: Option<String>,
     /// Last checks, oldest first.
     pub history: VecDeque<Beat>,
+    /// The last readings of the metrics on each host with their times, oldest first. They are all of one process.
+    pub vitals: BTreeMap<HostName, VecDeque<(Vitals, Duration)>>,
 }
 
 /// Check of etcd, as kept in the history.

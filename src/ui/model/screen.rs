@@ -102,6 +102,8 @@ pub enum Question {
 pub enum Field {
     Search,
     Help,
+    /// Filters the actions of the cluster view.
+    Actions,
     /// Filters the objects that can be recovered.
     Objects,
     Address,
@@ -155,6 +157,8 @@ pub struct Model {
     pub(in crate::ui) observed: Option<(Arc<Observed>, Duration)>,
     /// The findings of `observed`, with the acknowledgements of the cluster file.
     pub(in crate::ui) reported: Vec<crate::inspect::Finding>,
+    /// The same, merged across hosts.
+    pub(in crate::ui) condensed: Vec<crate::inspect::Finding>,
     pub(in crate::ui) since_check: SinceCheck,
     pub(in crate::ui) history: Summary,
     /// `None` while the objects are being compared.
@@ -169,6 +173,8 @@ pub struct Model {
     pub(in crate::ui) etcd: Etcd,
     pub(in crate::ui) masters: Masters,
     pub(in crate::ui) nodes: Nodes,
+    /// `None` while they cannot be read.
+    pub(in crate::ui) system_pods: Option<crate::watch::SystemPods>,
     pub(in crate::ui) certificates: Certificates,
     pub(in crate::ui) journal: Journal,
 
@@ -262,7 +268,7 @@ impl Model {
 
     /// Whether a list that typing filters covers the page.
     pub(in crate::ui) fn is_filtering(&self) -> bool {
-        self.is_typing(&Field::Help) || self.is_typing(&Field::Objects)
+        matches!(self.field, Some((Field::Help | Field::Actions | Field::Objects, _)))
     }
 
     pub(in crate::ui) fn voters(&self) -> Option<Voters> {

@@ -4,13 +4,13 @@ use super::Sheet;
 use crate::{
     cluster::HostName,
     inspect::HostSeen,
+    lang::ranges,
     pki::{CertInfo, San},
     remote::clean,
     ui::{
         brief::grouped,
         certificates::{CertId, File, State, changes, files, users},
         draw::{Lines, Tone},
-        hosts::ranges,
         model::Model,
         text,
     },

@@ -17,9 +17,6 @@ use crate::{
     },
 };
 
-/// If the menu would leave fewer rows than this for the findings and the hosts, it gets two columns.
-const BODY_ROWS: usize = 12;
-
 pub fn fill_connecting(model: &Model, lines: &mut Lines) {
     if model.problem.is_some() {
         return;
@@ -51,13 +48,13 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
         Some(List::Ways { offer, .. }) if offer >= menu::DIGITS => trs!("Choose what to do:"),
         Some(List::Ways { .. }) => trs!("The API endpoint points only to this master. Choose a solution:"),
         Some(_) => trs!("Choose a master to see the plan."),
-        None => trs!("Actions"),
+        None => trs!("Actions (press : to search all of them)"),
     };
     sheet.label = span(question, Tone::Strong);
     let items = menu::items(model);
     sheet.is_in_menu = menu::selected(model, &items).is_some();
-    if model.list.is_none() && sheet.room() < items.len() + BODY_ROWS {
-        sheet.caption = menu::add_columns(model, &items, &mut sheet.foot);
+    if model.list.is_none() {
+        sheet.caption = menu::add_groups(model, &items, &mut sheet.foot);
     } else {
         menu::add(model, &mut sheet.foot);
     }
@@ -69,7 +66,11 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     super::hosts::add(model, observed, &mut hosts);
     if let Some(newest) = &observed.backup {
         let age = crate::inspect::backup::age(newest, model.now.epoch);
-        hosts.labelled("·", 2, &tr!("the newest backup is {age}", age), Tone::Dim);
+        let text = match &newest.taken_by {
+            Some(operator) => tr!("the newest backup is {age}, and {operator} has it", age, operator),
+            None => tr!("the newest backup is {age}", age),
+        };
+        hosts.labelled("·", 2, &clean::line(&text), Tone::Dim);
     }
     let rows = sheet.room().saturating_sub(hosts.all.len());
     let lines = &mut sheet.body;

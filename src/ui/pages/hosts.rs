@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use crate::{
     cluster::{Node, Role},
     inspect::{HostSeen, NodeSeen, Observed, Ready},
+    lang::ranges,
     ui::{
         brief::grouped,
         draw::{Lines, Tone},
-        hosts::ranges,
         model::{Model, Target},
         panels, text,
     },
@@ -48,10 +48,14 @@ struct Row {
 }
 
 impl Row {
+    fn is_bad(&self) -> bool {
+        [self.etcd, self.api, self.node].iter().any(|part| matches!(part, State::Bad(_)))
+            || self.days.is_some_and(|days| days < 0)
+    }
+
     fn cells(self) -> ([String; 6], Tone) {
         let parts = [self.etcd, self.api, self.node];
-        let is_bad = parts.iter().any(|part| matches!(part, State::Bad(_))) || self.days.is_some_and(|days| days < 0);
-        let (sign, tone) = match (is_bad, self.is_outside) {
+        let (sign, tone) = match (self.is_bad(), self.is_outside) {
             (true, _) => ('✗', Tone::Bad),
             (false, true) => ('·', Tone::Dim),
             (false, false) => ('✓', Tone::Plain),
@@ -65,10 +69,17 @@ impl Row {
 pub fn add(model: &Model, observed: &Observed, lines: &mut Lines) {
     let mut masters: Vec<_> = model.cluster.masters.all().collect();
     masters.sort_by_key(|node| &node.name);
-    let masters = masters.into_iter().chain(model.cluster.etcd_hosts.all()).map(|node| master(model, observed, node));
-    let (targets, rows): (Vec<_>, Vec<_>) =
-        masters.chain(workers(model, observed)).map(|row| (row.target.clone(), row.cells())).unzip();
+    let masters = masters.into_iter().chain(model.cluster.etcd_hosts.all()).filter(|node| !has_left(model, node));
+    let mut rows: Vec<_> = masters.map(|node| master(model, observed, node)).chain(workers(model, observed)).collect();
+    rows.sort_by_key(|row| !row.is_bad());
+    let (targets, rows): (Vec<_>, Vec<_>) = rows.into_iter().map(|row| (row.target.clone(), row.cells())).unzip();
     lines.selectable_table(["", trs!("address"), "etcd", "API", trs!("node"), trs!("first expiry")], &rows, targets);
+}
+
+/// Whether only the entry in the cluster file remains of a removed host.
+fn has_left(model: &Model, node: &Node) -> bool {
+    let has_node = panels::nodes::of(model, node).is_some() && model.cluster.takes_address(node).is_none();
+    node.role == Role::Removed && model.etcd.last.is_some() && model.member_on(node).is_none() && !has_node
 }
 
 fn master(model: &Model, observed: &Observed, node: &Node) -> Row {

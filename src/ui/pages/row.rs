@@ -4,7 +4,7 @@ use super::{Sheet, certificate};
 use crate::{
     cluster::{HostName, Node},
     inspect::{Finding, NodeSeen, Severity, Subject},
-    remote::{etcd::Member, script::processes::Program},
+    remote::{clean, etcd::Member, kube::Pod, script::processes::Program},
     ui::{
         draw::{Lines, Tone, span},
         journal::{Entry, Filter, component},
@@ -83,7 +83,7 @@ fn fill_host(model: &Model, host: &Node, sheet: &mut Sheet<'_>) {
     let stale = model.masters.host(&host.name).and_then(|(_, at)| panels::old(model, *at, SLOW_STALE));
     sheet.summary = stale.unwrap_or_else(|| span(host.address.to_string(), Tone::Plain));
     let lines = &mut sheet.body;
-    lines.prose(&crate::remote::clean::line(host.comment.as_deref().unwrap_or_default()), Tone::Dim);
+    lines.prose(&clean::line(host.comment.as_deref().unwrap_or_default()), Tone::Dim);
     if let Some(member) = model.member_on(host) {
         add_health(model, "etcd", member, lines);
     }
@@ -113,7 +113,7 @@ fn fill_host(model: &Model, host: &Node, sheet: &mut Sheet<'_>) {
         Some(Err(why)) => lines.fact("SSH", &why.to_string(), Tone::Bad),
         None => {}
     }
-    for finding in model.findings().filter(|finding| finding.severity > Severity::Info) {
+    for finding in model.findings_by_host().filter(|finding| finding.severity > Severity::Info) {
         if finding.with_causes().any(|part| part.host.as_ref() == Some(&host.name)) {
             sheet.body.separate();
             sheet.add_finding(finding);
@@ -165,6 +165,15 @@ fn fill_node(model: &Model, node: &NodeSeen, sheet: &mut Sheet<'_>) {
     lines.fact(trs!("taints"), &node.taints.join("\n"), Tone::Plain);
     let age = node.created.map(|at| text::age(model.now.epoch.abs_diff(at)));
     lines.fact(trs!("age"), &age.unwrap_or_default(), Tone::Plain);
+    let row = |pod: &Pod| {
+        let state = if pod.ready || pod.state != "Running" { &pod.state } else { trs!("not Ready") };
+        let cells = [text::fit(&clean::line(&pod.name), 44), state.to_owned(), pod.restarts.to_string()];
+        (cells, if pod.ready { Tone::Plain } else { Tone::Warn })
+    };
+    let rows: Vec<_> = nodes::pods_of(model, node).into_iter().flatten().map(row).collect();
+    if !rows.is_empty() {
+        lines.table([trs!("system pods"), trs!("state"), trs!("restarts")], &rows);
+    }
 }
 
 fn fill_entry(model: &Model, entry: &Entry, sheet: &mut Sheet<'_>) {

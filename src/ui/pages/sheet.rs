@@ -168,6 +168,14 @@ pub fn sheet(model: &Model, area: Rect) -> Sheet<'_> {
         page.selected = menu::add(model, &mut page.body);
         return sheet;
     }
+    if model.is_typing(&Field::Actions) {
+        page.entitle(trs!("All actions. Choosing one only opens its plan."), Tone::Strong);
+        page.selected = menu::add(model, &mut page.body);
+        if page.body.all.is_empty() {
+            page.body.prose(trs!("No action contains these words."), Tone::Plain);
+        }
+        return sheet;
+    }
     if let Some((Field::Objects, typed)) = &model.field {
         crate::ui::picker::fill(model, typed, page);
         return sheet;

@@ -100,7 +100,7 @@ fn lessons(all: &[Lesson], place: fn(String) -> Place) -> Vec<Item> {
 
 fn cluster(model: &Model, known: &Known) -> Item {
     let (sign, tone) = known.state.0.map_or(('✓', Tone::Good), super::sheet::sign);
-    let stopped = known.history.stopped.as_ref().map(|Stopped { goal, done }| {
+    let stopped = known.history.stopped.as_ref().map(|Stopped { goal, done, .. }| {
         tr!("stopped run: {title}; steps done: {done}; Enter continues", title = goal.title(), done)
     });
     let note = format!("{sign} {}\n{}", known.state.1, stopped.unwrap_or_default());

@@ -96,6 +96,7 @@ pub fn lines(model: &Model, lines: &mut Lines) {
     if columns.len() <= HISTORY {
         add_answers(etcd, membership, lines);
     }
+    super::vitals::add(model, membership, lines);
 }
 
 fn add_problems(membership: &Membership, lines: &mut Lines) {
@@ -119,12 +120,13 @@ fn add_history(etcd: &Etcd, lines: &mut Lines) {
     if time.is_zero() {
         return;
     }
-    let worst = etcd.history.iter().filter_map(slowest).max().unwrap_or_default();
+    let answers = etcd.history.iter().flat_map(|beat| &beat.answers).filter(|answer| answer.voter);
+    let worst = answers.filter_map(|answer| answer.latency).max().map_or_else(|| "-".into(), text::latency);
     let mut line = Line::from(vec![
         span(tr!("   last {time}: ", time = text::duration(time)), Tone::Dim),
         span(format!("{}/s ", rate(first, last)), Tone::Plain),
         span(trs!(" revisions · slowest "), Tone::Dim),
-        span(format!(" {}", text::latency(worst)), Tone::Plain),
+        span(format!(" {worst}"), Tone::Plain),
     ]);
     // Two sparklines next to the words.
     let columns = (lines.width.saturating_sub(line.width()) / 2).clamp(4, 30);
@@ -142,7 +144,7 @@ fn slowest(beat: &Beat) -> Option<Duration> {
     all?.into_iter().max()
 }
 
-fn micros(d: Duration) -> u64 {
+pub(super) fn micros(d: Duration) -> u64 {
     u64::try_from(d.as_micros()).unwrap_or(u64::MAX)
 }
 

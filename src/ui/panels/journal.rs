@@ -96,7 +96,13 @@ fn row(model: &Model, entry: &Entry, host_width: usize, width: usize) -> Line<'s
     if model.journal.shift > 0 {
         line.push_span(span("…", Tone::Dim));
     }
-    line.push_span(span(entry.message().chars().skip(model.journal.shift).take(width).collect::<String>(), tone));
+    let room = width.saturating_sub(line.width());
+    let message = if model.journal.shift == 0 && entry.level > Level::Info && text::width(entry.up_to_cause()) > room {
+        text::fit_ends(entry.up_to_cause(), room)
+    } else {
+        entry.message().chars().skip(model.journal.shift).take(width).collect()
+    };
+    line.push_span(span(message, tone));
     line
 }
 

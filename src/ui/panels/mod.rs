@@ -7,5 +7,6 @@ pub mod masters;
 pub mod nodes;
 mod panel;
 pub mod steps;
+mod vitals;
 
 pub use panel::{brief, fill, old};

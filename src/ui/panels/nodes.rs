@@ -1,10 +1,10 @@
 //! Nodes of the cluster as Kubernetes reports them, with the age of the data.
 //!
 //! ```text
-//!   node                  status    roles   version  age
-//! ✗ node02.example.com    NotReady  -       v1.20.2  412 d  KubeletNotReady: …
-//! ✓ master01.example.com  Ready     master  v1.20.2  412 d
-//! ! node01.example.com    Ready     -       v1.20.2  3 h    cordoned
+//!   node                  status    roles   version  age    pods
+//! ✗ node02.example.com    NotReady  -       v1.20.2  412 d  0/2   KubeletNotReady: …
+//! ✓ master01.example.com  Ready     master  v1.20.2  412 d  6/6   master:NoSchedule
+//! ! node01.example.com    Ready     -       v1.20.2  3 h    2/2   cordoned
 //! ```
 
 use ratatui::text::{Line, Span};
@@ -12,10 +12,11 @@ use ratatui::text::{Line, Span};
 use crate::{
     cluster::{HostName, Node},
     inspect::{NodeSeen, Ready},
+    lang::ranges,
+    remote::kube::Pod,
     ui::{
         brief::grouped,
         draw::{Lines, Tone, span},
-        hosts::ranges,
         journal::contains,
         model::{Model, NODES_STALE, Target},
         pages::Sheet,
@@ -28,6 +29,12 @@ const STATUS: usize = 8;
 
 /// Width of the column for the age.
 const AGE: usize = 6;
+
+/// Width of the column for the system pods.
+const PODS: usize = 5;
+
+/// The lines for the selected node below the list.
+const PREVIEW: usize = 4;
 
 /// The widths that depend on the nodes.
 struct Columns {
@@ -42,13 +49,13 @@ impl Columns {
         let widest = |length: fn(&NodeSeen) -> usize| nodes.iter().map(length).max().unwrap_or(0);
         let roles = widest(|node| node.roles.iter().map(|role| role.len() + 1).sum()).clamp(6, 14) - 1;
         let version = widest(|node| node.version.len()).clamp(7, 12);
-        let room = width.saturating_sub(STATUS + roles + version + AGE + 20);
+        let room = width.saturating_sub(STATUS + roles + version + AGE + PODS + 20);
         Self { name: widest(|node| node.name.len()).min(room).max(8), roles, version }
     }
 
-    fn row(&self, cells: [&str; 5]) -> String {
-        let widths = [self.name, STATUS, self.roles, self.version, AGE];
-        cells.into_iter().zip(widths).map(|(cell, width)| text::pad(cell, width) + "  ").collect()
+    fn row(&self, cells: [&str; 6]) -> String {
+        let widths = [self.name + 1, STATUS, self.roles, self.version, AGE, PODS];
+        cells.into_iter().zip(widths).map(|(cell, width)| text::pad(cell, width) + " ").collect()
     }
 }
 
@@ -75,7 +82,7 @@ pub fn fill(model: &Model, width: usize, sheet: &mut Sheet<'_>) {
         if model.nodes.tried.is_empty() { tr!("from {host}", host = seen.asked) } else { tr!("last known state") };
     sheet.label = span(source, Tone::Dim);
     let columns = Columns::new(&seen.nodes, width);
-    let head = columns.row([trs!("node"), trs!("status"), trs!("roles"), trs!("version"), trs!("age")]);
+    let head = columns.row([trs!("node"), trs!("status"), trs!("roles"), trs!("version"), trs!("age"), trs!("pods")]);
     sheet.head.line(format!("  {head}"), Tone::Dim);
 
     let lines = &mut sheet.body;
@@ -89,9 +96,40 @@ pub fn fill(model: &Model, width: usize, sheet: &mut Sheet<'_>) {
         lines.line(format!("· {name}  {}", trs!("not a node yet")), Tone::Dim);
         lines.selectable(start, Target::Host(host.name.clone()));
     }
+    if let Some(node) = sheet.cursor(model).and_then(|at| seen.nodes.get(at)) {
+        add_preview(model, node, &mut sheet.foot);
+    }
+    sheet.foot.all.resize(PREVIEW, Line::default());
     for (at, node) in seen.nodes.iter().enumerate().skip(sheet.first(model)).take(sheet.room()) {
         sheet.body.all[at] = row(model, node, &columns);
     }
+}
+
+/// The conditions, taints and system pods of a node, for which its row has no room.
+fn add_preview(model: &Model, node: &NodeSeen, lines: &mut Lines) {
+    let mut add = |label: &str, content: &str, tone: Tone, rows: usize| {
+        let before = lines.all.len();
+        lines.fact(label, content, tone);
+        lines.shorten(before + rows);
+    };
+    add(trs!("conditions"), &remarks(node), Tone::Warn, 1);
+    add(trs!("taints"), &node.taints.join(" "), Tone::Plain, 1);
+    let Some(pods) = pods_of(model, node) else {
+        return add(trs!("system pods"), trs!("cannot be read"), Tone::Dim, 1);
+    };
+    let describe = |pod: &&Pod| {
+        let name = pod.name.strip_suffix(&format!("-{}", node.name)).unwrap_or(&pod.name);
+        if pod.ready { name.to_owned() } else { format!("✗{name}") }
+    };
+    let tone = if pods.iter().all(|pod| pod.ready) { Tone::Plain } else { Tone::Warn };
+    add(trs!("system pods"), &pods.iter().map(describe).collect::<Vec<_>>().join(" "), tone, 2);
+}
+
+/// The system pods of a node, with those that are not Ready first. `None` if they cannot be read.
+pub fn pods_of<'m>(model: &'m Model, node: &NodeSeen) -> Option<Vec<&'m Pod>> {
+    let mut pods: Vec<_> = model.system_pods.as_ref()?.get(&node.name).into_iter().flatten().collect();
+    pods.sort_by_key(|pod| pod.ready);
+    Some(pods)
 }
 
 /// The lines of the nodes that contain all words.
@@ -183,8 +221,12 @@ fn row(model: &Model, node: &NodeSeen, columns: &Columns) -> Line<'static> {
     let (sign, _, tone) = describe(node);
     let roles = if node.roles.is_empty() { "-".to_owned() } else { node.roles.join(",") };
     let age = node.created.map(|at| text::age(model.now.epoch.abs_diff(at))).unwrap_or_default();
-    let cells = columns.row([node.name.as_str(), readiness(node), &roles, &node.version, &age]);
-    let rest = span(format!(" {cells}{}", remarks(node)), if tone == Tone::Good { Tone::Plain } else { tone });
+    let count = |pods: Vec<&Pod>| format!("{}/{}", pods.iter().filter(|pod| pod.ready).count(), pods.len());
+    let pods = pods_of(model, node).map_or_else(|| "-".into(), count);
+    let cells = columns.row([node.name.as_str(), readiness(node), &roles, &node.version, &age, &pods]);
+    let taints = node.taints.iter().filter_map(|taint| taint.rsplit('/').next()).map(str::to_owned);
+    let remarks: Vec<_> = std::iter::once(remarks(node)).chain(taints).filter(|text| !text.is_empty()).collect();
+    let rest = span(format!(" {cells}{}", remarks.join(" · ")), if tone == Tone::Good { Tone::Plain } else { tone });
     Line::from(vec![span(sign, tone), rest])
 }
 

@@ -26,7 +26,7 @@ pub fn finding(prefix: &str, finding: &Finding) -> Vec<String> {
 }
 
 /// Formats the result of the preflight check: etcd, findings and verdict. In full, each host and member has a line, too.
-pub fn preflight(observed: &Observed, detail: Detail) -> Vec<String> {
+pub fn preflight(cluster: &crate::cluster::Cluster, observed: &Observed, detail: Detail) -> Vec<String> {
     let mut lines = Vec::new();
     if detail == Detail::Full {
         let members = observed.etcd.iter().flat_map(|membership| &membership.members);
@@ -42,8 +42,12 @@ pub fn preflight(observed: &Observed, detail: Detail) -> Vec<String> {
             lines.push(tr!("[etcd] {now}; if 1 more fails: {then}", now, then));
         }
     }
-    let (shown, hidden): (Vec<_>, Vec<_>) =
-        observed.findings.iter().partition(|f| detail == Detail::Full || concerns_a_run(f));
+    let all = if detail == Detail::Full {
+        observed.findings.clone()
+    } else {
+        crate::inspect::condensed(cluster, &observed.findings)
+    };
+    let (shown, hidden): (Vec<_>, Vec<_>) = all.iter().partition(|f| detail == Detail::Full || concerns_a_run(f));
     lines.extend(shown.into_iter().flat_map(|f| finding("[finding]", f)));
     if !hidden.is_empty() {
         lines

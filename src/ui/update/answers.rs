@@ -45,7 +45,7 @@ pub fn reject_paste(model: &mut Model) {
     if let Some((_, typed)) = &mut model.field {
         typed.clear();
     }
-    model.say(trs!("Pasted text cannot approve a step: type your answer."));
+    model.say(trs!("Pasted text cannot approve a step, and neither can keys that arrive all at once. Type your answer, one key after the other."));
 }
 
 /// Handles `y`.

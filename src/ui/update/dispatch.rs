@@ -33,6 +33,8 @@ pub fn update(model: &mut Model, msg: Msg) -> Vec<Effect> {
         }
         Msg::Engine(event) => engine::event(model, event),
         Msg::Etcd(result, at) => follow(model, |model| live::etcd(&mut model.etcd, result, at)),
+        Msg::Vitals(host, vitals, at) => live::vitals(&mut model.etcd, host, vitals, at),
+        Msg::SystemPods(pods) => model.system_pods = pods,
         Msg::Masters(hosts, at) => live::masters(model, hosts, at),
         Msg::Served(port) => live::served(model, port),
         Msg::Nodes(result, at) => follow(model, |model| live::nodes(model, result, at)),
@@ -181,7 +183,8 @@ pub(super) fn plan(model: &mut Model, intent: Intent) {
     if matches!(model.run.end, Some((Outcome::Done, ..))) {
         tally.end_stage(&model.run.intent.goal, &model.cluster, &intent.goal);
     }
-    (model.run, model.checking) = (Run { intent, tally, pace: pace::initial(model), ..Run::default() }, false);
+    (model.run, model.checking) =
+        (Run { pace: pace::initial(model, &intent.goal), intent, tally, ..Run::default() }, false);
     enter(model, Stage::Plan);
 }
 
@@ -210,6 +213,7 @@ fn checked(model: &mut Model, observed: Arc<Observed>) {
         now,
     );
     model.reported = crate::inspect::acknowledged::apply(&model.cluster, &observed.findings, model.now.epoch);
+    model.condensed = crate::inspect::condensed(&model.cluster, &model.reported);
     model.observed = Some((observed, now));
     certificates::refresh_others(model);
     model.since_check.has_changed = false;

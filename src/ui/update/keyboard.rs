@@ -84,7 +84,9 @@ pub fn paste(model: &mut Model, text: &str) {
         *secret = secret.with(line);
     } else if model.prompt().is_some() {
         prompt::paste(model, text);
-    } else if let Some((Field::Search | Field::Objects | Field::Address | Field::Form(_), typed)) = &mut model.field {
+    } else if let Some((Field::Search | Field::Actions | Field::Objects | Field::Address | Field::Form(_), typed)) =
+        &mut model.field
+    {
         *typed = typed.chars().chain(clean::line(line).chars()).take(LONGEST).collect();
     } else {
         answers::reject_paste(model);
@@ -140,13 +142,18 @@ fn on_page(model: &mut Model, action: Action) {
             let by = if action == Action::NextPage { 1 } else { pages.len() - 1 };
             turn(model, pages[(pages.iter().position(|page| *page == model.page).unwrap_or(0) + by) % pages.len()]);
         }
+        Action::Actions if action.applies(model) => {
+            turn(model, Page::Main);
+            model.scroll.remove(&model.page);
+            model.field = Some((Field::Actions, String::new()));
+        }
         Action::Filter(key) if action.applies(model) => logs::filter(&mut model.journal, key),
         Action::Left if model.shows_logs() => logs::shift_left(&mut model.journal),
         Action::Right if model.shows_logs() => {
             let rows = view::open(model).room();
             logs::shift_right(&mut model.journal, rows);
         }
-        Action::Left | Action::Right if model.has_rows() => rows::switch_column(model, action),
+        Action::Left | Action::Right if model.has_rows() => rows::move_sideways(model, action),
         Action::Left => model.masters_from = model.masters_from.saturating_sub(1),
         Action::Right => {
             model.masters_from =
@@ -166,7 +173,7 @@ fn on_page(model: &mut Model, action: Action) {
             None => rows::open(model),
             item => choose(model, item),
         },
-        Action::Choose(at) => choose(model, menu::items(model).into_iter().find(|item| item.place == at)),
+        Action::Choose(at) => choose(model, menu::at_place(model, at)),
         Action::Again if model.run.choosing => answers::choose(model, Choice::Retry),
         Action::Again if model.stage == Stage::Plan => plan(model, model.run.intent.clone()),
         Action::Again if model.stage != Stage::Run => model.effects.push(Effect::Check),
@@ -255,7 +262,10 @@ fn submit(model: &mut Model) {
     let Some((field, typed)) = model.field.take() else { return };
     model.said = None;
     let wrong = match &field {
-        Field::Help => return choose(model, item),
+        Field::Help | Field::Actions => {
+            model.selected = None;
+            return choose(model, item);
+        }
         Field::Objects if item.as_ref().is_some_and(|item| item.does != Does::Nothing) => return choose(model, item),
         Field::Objects => tr!("Select an object that was deleted or changed."),
         Field::Search => {

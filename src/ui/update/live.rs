@@ -7,7 +7,7 @@ use crate::{
     inspect::{HostObserved, NodesLook, Ready},
     remote::{
         clean,
-        etcd::{Member, Membership},
+        etcd::{Member, Membership, Vitals},
     },
     ui::{
         certificates,
@@ -39,6 +39,24 @@ pub fn etcd(etcd: &mut Etcd, result: Result<Membership, String>, at: Duration) {
     }
     etcd.last = Some((membership, at));
     etcd.error = None;
+}
+
+pub fn vitals(etcd: &mut Etcd, host: HostName, vitals: Option<Vitals>, at: Duration) {
+    /// They cover five minutes.
+    const KEPT: usize = 31;
+    let readings = etcd.vitals.entry(host).or_default();
+    let Some(vitals) = vitals else { return };
+    // The counters start again with the process.
+    let has_restarted = |(last, _): &(Vitals, _)| {
+        vitals.log_syncs.count < last.log_syncs.count || vitals.leader_changes < last.leader_changes
+    };
+    if readings.back().is_some_and(has_restarted) {
+        readings.clear();
+    }
+    if readings.len() == KEPT {
+        readings.pop_front();
+    }
+    readings.push_back((vitals, at));
 }
 
 fn beat(membership: &Membership, at: Duration) -> Option<Beat> {

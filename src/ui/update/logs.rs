@@ -3,7 +3,7 @@
 use crate::{
     inspect::outage::Level,
     ui::{
-        journal::{Filter, Journal},
+        journal::{Entry, Filter, Journal},
         keys::FilterKey,
     },
 };
@@ -25,6 +25,7 @@ pub fn filter(journal: &mut Journal, key: FilterKey) {
                 Level::Error | Level::Fatal => Level::Info,
             };
         }
+        FilterKey::Mute => filter.muted.extend(journal.selected().map(Entry::pattern)),
         FilterKey::Clear => filter = Filter::default(),
     }
     journal.set_filter(filter);

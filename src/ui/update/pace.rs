@@ -2,6 +2,7 @@
 
 use crate::{
     engine::Pace,
+    procedures::Goal,
     ui::{
         keys::Action,
         message::Effect,
@@ -9,12 +10,13 @@ use crate::{
     },
 };
 
-/// The pace that a new plan starts with.
-pub fn initial(model: &Model) -> Pace {
+/// The pace that a new plan starts with. A stopped run passes on only the slowest one, because it may be a colleague's.
+pub fn initial(model: &Model, goal: &Goal) -> Pace {
+    let resumed = model.history.stopped.as_ref().filter(|stopped| stopped.goal.id() == goal.id());
     let is_api_down = model.observed.as_ref().is_some_and(|(observed, _)| observed.nodes.is_err());
     match model.pace {
         Some(chosen) => chosen,
-        None if model.training.walk.is_some() => Pace::Step,
+        None if model.training.walk.is_some() || resumed.is_some_and(|run| run.pace == Some(Pace::Step)) => Pace::Step,
         None if is_api_down => Pace::Quick,
         None => Pace::Phase,
     }

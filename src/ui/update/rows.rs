@@ -62,11 +62,12 @@ pub fn scroll(model: &mut Model, action: Action) {
     let is_arrow = matches!(action, Action::Up | Action::Down);
     let has_rows = model.has_rows() && !model.is_filtering() && !rows.is_empty();
     let next = match (menu::selected(model, &items), sheet.cursor(model), action) {
-        (Some(0), _, Action::Up) if has_rows => Move::to_row(&sheet, rows.len() - 1, first),
+        (Some(at), ..) if is_arrow => match menu::neighbor(model, &items, at, action == Action::Down) {
+            None if action == Action::Up && has_rows => Move::to_row(&sheet, rows.len() - 1, first),
+            to => Move::Menu(to.unwrap_or(at)),
+        },
         (.., Action::Top) if has_rows => Move::to_row(&sheet, 0, 0),
-        (Some(at), ..)
-            if is_arrow || model.stage == Stage::Start || model.is_typing(&crate::ui::model::Field::Objects) =>
-        {
+        (Some(at), ..) if model.stage == Stage::Start || model.is_typing(&crate::ui::model::Field::Objects) => {
             Move::Menu(at.saturating_add_signed(by).min(items.len() - 1))
         }
         (_, Some(at), _) => match at.checked_add_signed(by.signum()).filter(|to| *to < rows.len()) {
@@ -84,13 +85,11 @@ pub fn scroll(model: &mut Model, action: Action) {
     next.apply(model);
 }
 
-/// Moves the cursor to the other half of the cluster view's menu, which is its other column on a small terminal.
-pub fn switch_column(model: &mut Model, action: Action) {
+/// Moves the cursor to the next or the previous action of the cluster view.
+pub fn move_sideways(model: &mut Model, action: Action) {
     let items = menu::items(model);
     let Some(at) = menu::selected(model, &items) else { return };
-    let half = items.len().div_ceil(2);
-    let offset = if action == Action::Right { half } else { 0 };
-    select_item(model, (at % half + offset).min(items.len() - 1));
+    select_item(model, if action == Action::Right { (at + 1).min(items.len() - 1) } else { at.saturating_sub(1) });
 }
 
 /// Shows a line of the page, and selects the row that it belongs to.

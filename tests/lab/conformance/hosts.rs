@@ -241,6 +241,17 @@ async fn lock(twin: &mut Twin) {
     }
     twin.op("nothing is left", "master01", Look::Stat { paths: vec![PATH.into()] }).await;
     twin.op("no command runs", "master01", Look::Idle).await;
+    history(twin).await;
+}
+
+async fn history(twin: &mut Twin) {
+    let name = "20270110T000000.000Z-7.jsonl";
+    twin.op("no history", "master01", Look::History).await;
+    for (case, offset) in [("the first part", 0), ("the next part", 2), ("a part out of place", 2)] {
+        twin.op(case, "master01", Put::KeepHistory { name: name.into(), offset, content: "a\n".into() }).await;
+    }
+    twin.op("one run log", "master01", Look::History).await;
+    twin.op("a run log", "master01", Look::ReadFile { path: banister::remote::script::history::path(name) }).await;
 }
 
 /// A host that has rebooted in a round does not reboot again. `tests/lab/upkeep` has the real reboots and upgrades.

@@ -169,6 +169,8 @@ operations! {
     Op::Do(Do::AcquireLock { .. }) => "take the lock",
     Op::Do(Do::RenewLock { .. }) => "renew the lock",
     Op::Do(Do::ReleaseLock { .. }) => "release the lock",
+    Op::Look(Look::History) => "list the history",
+    Op::Put(Put::KeepHistory { .. }) => "keep history",
     Op::Look(Look::Idle) => "idle",
     Op::Look(Look::StoredHosts { .. }) => "stored-hosts",
     Op::Look(Look::Resolve { .. }) => "resolve",

@@ -103,15 +103,23 @@ impl Operator for Approver {
     }
 }
 
-pub struct JumpHost(TempDir);
+pub struct JumpHost {
+    home: TempDir,
+    shares_logs: bool,
+}
 
 impl JumpHost {
     pub fn new() -> Self {
-        Self(tempfile::tempdir().unwrap())
+        Self { home: tempfile::tempdir().unwrap(), shares_logs: true }
+    }
+
+    /// One whose run logs do not reach the masters, as with an earlier release.
+    pub fn unshared() -> Self {
+        Self { shares_logs: false, ..Self::new() }
     }
 
     pub fn run_logs(&self) -> Vec<PathBuf> {
-        std::fs::read_dir(self.0.path().join("state/prod")).unwrap().map(|entry| entry.unwrap().path()).collect()
+        std::fs::read_dir(self.home.path().join("state/prod")).unwrap().map(|entry| entry.unwrap().path()).collect()
     }
 
     /// Approves everything.
@@ -120,7 +128,7 @@ impl JumpHost {
     }
 
     pub async fn run_with(&self, practice: &Practice, goal: impl Into<Goal>, operator: Arc<Approver>) -> Ran {
-        let home = Home { state: self.0.path().join("state"), data: self.0.path().join("data") };
+        let home = Home { state: self.home.path().join("state"), data: self.home.path().join("data") };
         let date = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(SECONDS.fetch_add(1, Ordering::Relaxed));
         let session = Session::simulated(practice.cluster.clone(), Arc::new(practice.clone()), home, date);
         let task = Task::whole(goal);
@@ -129,7 +137,12 @@ impl JumpHost {
         let (sender, mut arriving) = mpsc::unbounded_channel();
         let prepared = session.prepare(&task, &checked).await.unwrap();
         let mut engine = prepared.engine(operator, sender, Arc::default()).unwrap();
+        let histories =
+            practice.with(|world| world.hosts.values().map(|host| host.history.clone()).collect::<Vec<_>>());
         let Ending { outcome, why } = Box::pin(engine.run(&prepared.steps)).await;
+        if !self.shares_logs {
+            practice.with(|world| world.hosts.values_mut().zip(histories).for_each(|(host, old)| host.history = old));
+        }
         Ran { outcome, why, events: std::iter::from_fn(|| arriving.try_recv().ok()).collect() }
     }
 

@@ -80,7 +80,7 @@ fn they_harm_no_voter_and_no_other_cluster() {
         make_old(&first, 3, |_, _| ());
         let other = cluster(Kubeadm, "10.0.0", 2, false);
         first.assert_undo_is_blocked(&other, "the run log does not identify its cluster").await;
-        done(&JumpHost::new(), &practice, Masters).await;
+        done(&JumpHost::unshared(), &practice, Masters).await;
         first.assert_undo_is_blocked(&practice, "master02 is an etcd member").await;
     });
 }

@@ -33,13 +33,25 @@ pub async fn done(jump_host: &JumpHost, practice: &Practice, goal: impl Into<Goa
 }
 
 #[test]
-fn an_add_that_another_machine_has_finished_is_not_undone() {
+fn an_add_that_was_finished_without_a_shared_log_is_not_undone() {
+    in_still_time(async {
+        let practice = cluster(Kubeadm, "10.0.0", 2, true);
+        let first = stopped_add(&practice).await;
+        done(&JumpHost::unshared(), &practice, Masters).await;
+        let reason = "master02 is an etcd member, and would lose /var/lib/etcd/member (rule 2";
+        first.assert_undo_is_blocked(&practice, reason).await;
+    });
+}
+
+#[test]
+fn an_add_that_two_machines_have_shared_is_undone_as_a_whole() {
     in_still_time(async {
         let practice = cluster(Kubeadm, "10.0.0", 2, true);
         let first = stopped_add(&practice).await;
         done(&JumpHost::new(), &practice, Masters).await;
-        let reason = "master02 is an etcd member, and would lose /var/lib/etcd/member (rule 2";
-        first.assert_undo_is_blocked(&practice, reason).await;
+        done(&first, &practice, Undo).await;
+        let after = everything(&practice);
+        assert!(!after.contains_key("member master02") && !after.contains_key("master02:/etc/kubernetes/pki/ca.key"));
     });
 }
 
@@ -65,7 +77,7 @@ fn the_firewall_does_not_return_to_a_host_that_has_become_a_voter() {
         let first = JumpHost::new();
         let operator = Approver { stops_at: Some("etcd.install"), ..Approver::flags(Risk::Quorum) };
         first.run_with(&practice, Masters, Arc::new(operator)).await;
-        done(&JumpHost::new(), &practice, Masters).await;
+        done(&JumpHost::unshared(), &practice, Masters).await;
         first.assert_undo_is_blocked(&practice, "master02 is a voter, and its etcd would stop (rule 2").await;
     });
 }
@@ -76,7 +88,7 @@ fn a_master_that_serves_keeps_the_programs_that_a_stopped_run_gave_it() {
         let practice = cluster(HandBuilt, "10.0.0", 2, true);
         let second = JumpHost::new();
         let until = |step| Arc::new(Approver { stops_at: Some(step), ..Approver::flags(Risk::Quorum) });
-        let first = JumpHost::new();
+        let first = JumpHost::unshared();
         first.run_with(&practice, Masters, until("kube.packages")).await;
         second.run_with(&practice, Masters, until("kube.trees")).await;
         done(&first, &practice, Masters).await;

@@ -3,5 +3,6 @@
 mod choice;
 mod cron;
 mod retention;
+mod team;
 pub mod undo;
 mod upload;

@@ -39,7 +39,7 @@ pub async fn start_from(session: &Session, task: &Task, checked: Checked, consol
 
 pub(super) fn print_check(start: &Start, console: &Console) {
     let Checked { cluster, observed, .. } = &start.checked;
-    console.tell(&Record::check(cluster, observed), plain::preflight(observed, console.printing.detail));
+    console.tell(&Record::check(cluster, observed), plain::preflight(cluster, observed, console.printing.detail));
 }
 
 /// Connects to the hosts, runs the preflight check and prints the progress.

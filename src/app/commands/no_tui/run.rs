@@ -184,6 +184,9 @@ impl Stages {
         let mut engine = prepared.engine(Arc::new(operator), events, stop).map_err(|e| cannot_start(e, console))?;
         let path = engine.run_log.path().display().to_string();
         console.tell(&Record::Start { run_log: &path }, [tr!("[run] run log: {path}", path)]);
+        if let Some(text) = &prepared.shared_undo {
+            console.tell(&Record::Note { text }, [format!("[run] {text}")]);
+        }
         if !prepared.forecast.stages.is_empty() {
             console.tell(&Record::forecast(&prepared.forecast), plain::later_stages("[run]", &prepared.forecast));
         }

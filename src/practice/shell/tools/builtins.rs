@@ -15,7 +15,8 @@ use crate::practice::{
 };
 
 pub const TOOLS: &[Tool] = &[
-    Tool::new("help|man", "[COMMAND]", "", catalog::help),
+    Tool::new("help|man", "[-a] [COMMAND]", "-a", catalog::help),
+    Tool::new("history", "[LINES]", "", history),
     Tool::new("cd", "[DIRECTORY]", "", cd),
     Tool::new("pwd", "", "", |cx, _| Ok(lines([cx.terminal.login.dir.display()]))),
     Tool::new("echo", "[-n] [-e] TEXT...", "-n -e ...", |_, args| Ok(echo(args))),
@@ -28,6 +29,13 @@ pub const TOOLS: &[Tool] = &[
     Tool::new("xargs", "COMMAND", "...", xargs),
     Tool::new("exit|logout", "", "", exit),
 ];
+
+fn history(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
+    let all = &cx.terminal.history;
+    let wanted = args.operands.first().map_or(Ok(all.len()), |count| count.parse()).map_err(|_| usage())?;
+    let numbered = all.iter().zip(1..).map(|(line, number)| format!("{number:5}  {line}"));
+    Ok(lines(numbered.skip(all.len().saturating_sub(wanted))))
+}
 
 fn cd(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     let dir = args.operands_or(0, HOME)[0];

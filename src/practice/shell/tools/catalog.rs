@@ -1,8 +1,8 @@
 //! The list of commands, from which the interpreter, `help` and the completion all work.
 
 use super::{
-    builtins, containers, etcdctl, files, filters, kubeadm, kubectl, listing, machine, network, openssl, patterns,
-    systemd,
+    builtins, containers, curl, etcdctl, files, filters, jq, kubeadm, kubectl, listing, machine, network, openssl,
+    patterns, systemd,
 };
 use crate::{
     lang,
@@ -41,11 +41,14 @@ impl Tool {
 
 const GROUPS: [(&str, &[&[Tool]]); 5] = [
     (mark!("Control plane"), &[kubectl::TOOLS, etcdctl::TOOLS, kubeadm::TOOLS, containers::TOOLS, openssl::TOOLS]),
-    (mark!("Hosts and services"), &[network::TOOLS, systemd::TOOLS, machine::TOOLS]),
+    (mark!("Hosts and services"), &[network::TOOLS, curl::TOOLS, systemd::TOOLS, machine::TOOLS]),
     (mark!("Files"), &[listing::TOOLS, files::TOOLS]),
-    (mark!("Text filters"), &[patterns::TOOLS, filters::TOOLS]),
+    (mark!("Text filters"), &[patterns::TOOLS, filters::TOOLS, jq::TOOLS]),
     (mark!("Shell"), &[builtins::TOOLS]),
 ];
+
+/// Few faults need these tools, so seeing one in the help would give the fault away.
+const RARE: [&str; 4] = ["tc", "chronyc", "timedatectl", "ipmitool"];
 
 fn all(cx: &Cx<'_>) -> impl Iterator<Item = &'static Tool> {
     GROUPS.iter().flat_map(|(_, tools)| tools.iter().copied().flatten()).filter(|tool| tool.is_on(cx))
@@ -65,6 +68,7 @@ pub fn help(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     }
     let groups = GROUPS.iter().map(|(title, tools)| {
         let tools = tools.iter().copied().flatten().filter(|tool| tool.is_on(cx));
+        let tools = tools.filter(|tool| args.has("-a") || !RARE.contains(&tool.names));
         let names: Vec<_> = tools.filter_map(|tool| tool.names.split('|').next()).collect();
         textwrap::fill(
             &format!("{}: {}", lang::words(title), names.join(" ")),
@@ -72,7 +76,7 @@ pub fn help(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
         )
     });
     Ok(lines(groups.chain([
-        tr!("You can also type history, clear, task and hint, and use | > ; && * $(...)."),
-        tr!("`help COMMAND` shows the supported forms of a command."),
+        tr!("You can also type clear, task and hint, and use | > ; && * $(...)."),
+        tr!("`help COMMAND` shows the supported forms of a command, and `help -a` also lists rare commands."),
     ])))
 }

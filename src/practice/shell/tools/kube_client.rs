@@ -30,6 +30,20 @@ pub struct Client {
     cert: Option<Vec<u8>>,
 }
 
+/// How a client verifies the certificate of a server.
+pub struct Trust {
+    pub ca: Option<Vec<u8>>,
+    pub skips_verification: bool,
+}
+
+pub enum Unreachable {
+    NoSuchName,
+    NoRoute(std::net::SocketAddr),
+    Refused,
+    /// With the reason in the words of Go.
+    Distrusted(String),
+}
+
 fn refused(server: &str) -> Done {
     fail(format!("The connection to the server {server} was refused - did you specify the right host or port?"))
 }
@@ -72,16 +86,32 @@ impl Client {
             args.value("-s").or_else(|| config.server()).unwrap_or("localhost:8080").trim_start_matches("https://");
         let (name, port) =
             server.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse().ok()?))).unwrap_or((server, 443));
+        let trust = Trust { ca, skips_verification: args.has("--insecure-skip-tls-verify") };
+        Self::to(cx, name, port, &trust, cert).map_err(|failure| match failure {
+            Unreachable::NoSuchName => unable(format!("dial tcp: lookup {name}: no such host")),
+            Unreachable::NoRoute(at) => unable(format!("dial tcp {at}: connect: no route to host")),
+            Unreachable::Refused => refused(server),
+            Unreachable::Distrusted(why) => unable(format!("tls: failed to verify certificate: {why}")),
+        })
+    }
+
+    /// Connects to an apiserver, or to a load balancer in front of some. `cert` is the client certificate as PEM.
+    pub fn to(
+        cx: &mut Cx<'_>,
+        name: &str,
+        port: u16,
+        trust: &Trust,
+        cert: Option<Vec<u8>>,
+    ) -> Result<Self, Unreachable> {
         let own = cx.name();
         let target = cx.resolve(name).map_or_else(|| name.to_owned(), |address| address.to_string());
-        let mut servers = servers_behind(cx.world, &own, &target, port)
-            .filter(|all| !all.is_empty())
-            .ok_or_else(|| unable(format!("dial tcp: lookup {name}: no such host")))?;
+        let servers = servers_behind(cx.world, &own, &target, port).filter(|all| !all.is_empty());
+        let mut servers = servers.ok_or(Unreachable::NoSuchName)?;
         let turn = cx.terminal.connections % servers.len();
         servers.rotate_left(turn);
         cx.terminal.connections += 1;
         if servers.iter().all(|at| cx.host_at(at.ip()).is_none()) {
-            return Err(unable(format!("dial tcp {}: connect: no route to host", servers[0])));
+            return Err(Unreachable::NoRoute(servers[0]));
         }
         let listening = servers.iter().find_map(|at| {
             let host = cx.host_at(at.ip())?;
@@ -90,21 +120,25 @@ impl Client {
                 all.find(|process| process.host == host.name && process.listens(at.port(), cx.world.clock.now()))?;
             Some((process, process.api.as_ref()?.served()))
         });
-        let (process, served) = listening.ok_or_else(|| refused(server))?;
-        let distrusted =
-            links::refused(Some(served), ca.as_deref(), "serverAuth", cx.now()).or_else(|| wrong_name(served, name));
-        if let Some(why) = distrusted.filter(|_| !args.has("--insecure-skip-tls-verify")) {
-            return Err(unable(format!("tls: failed to verify certificate: {why}")));
+        let (process, served) = listening.ok_or(Unreachable::Refused)?;
+        let distrusted = links::refused(Some(served), trust.ca.as_deref(), "serverAuth", cx.now())
+            .or_else(|| wrong_name(served, name));
+        if let Some(why) = distrusted.filter(|_| !trust.skips_verification) {
+            return Err(Unreachable::Distrusted(why));
         }
         let cert = cert.and_then(|pem| pem_to_der(&pem).ok()?.into_iter().next());
         Ok(Self { host: process.host.clone(), pid: process.pid, cert })
     }
 
-    pub fn send(&self, cx: &mut Cx<'_>, method: &str, url: &str, body: &Value) -> Ran<String> {
+    pub fn request(&self, cx: &mut Cx<'_>, method: &str, url: &str, body: &Value) -> api::Reply {
         let (path, query) = url.split_once('?').unwrap_or((url, ""));
         let body = body.to_string();
         let asked = Asked { method, path, query, body: body.as_bytes(), cert: self.cert.as_deref(), bearer: None };
-        let reply = api::answer(cx.world, &self.host, self.pid, &asked);
+        api::answer(cx.world, &self.host, self.pid, &asked)
+    }
+
+    pub fn send(&self, cx: &mut Cx<'_>, method: &str, url: &str, body: &Value) -> Ran<String> {
+        let reply = self.request(cx, method, url, body);
         match reply.status {
             ..300 => Ok(reply.body),
             401 => Err(fail("error: You must be logged in to the server (Unauthorized)")),

@@ -22,6 +22,7 @@ pub const TOOLS: &[Tool] = &[Tool::new(
     "kubectl|k",
     "[--kubeconfig FILE] [-s URL] [-n NAMESPACE|-A] ...
      get nodes|pods|configmaps|secrets [NAME] [-l LABEL] [-o wide|yaml|json|name]
+     get events
      get --raw /readyz?verbose
      describe node|pod NAME
      logs POD [--tail LINES]
@@ -34,7 +35,7 @@ pub const TOOLS: &[Tool] = &[Tool::new(
      version",
     "-n|--namespace= -A|--all-namespaces -o|--output= -l|--selector= --field-selector= --kubeconfig= -s|--server= --raw= \
      --insecure-skip-tls-verify --no-headers --tail= -f|--follow -p|--previous -c= -i -t --from-literal= --force \
-     --grace-period= --overwrite --request-timeout=",
+     --grace-period= --overwrite --sort-by= --request-timeout=",
     kubectl,
 )];
 
@@ -55,6 +56,8 @@ fn kubectl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
             ]))
         }
         ["get"] => client.send(cx, "GET", args.required("--raw")?, &Value::Null).map(Done::out),
+        ["events"] | ["get", "events" | "event" | "ev"] => super::kubectl_events::get(cx, client, args),
+        _ if args.has("--sort-by") => Err(usage()),
         ["get", kind, names @ ..] => kubectl_get::get(cx, client, Resource::parse(kind)?, names, args),
         ["describe", kind, names @ ..] => {
             let resource = Resource::parse(kind)?;

@@ -138,7 +138,7 @@ pub fn container_of(cx: &Cx<'_>, pod: &Value) -> Option<containers::Container> {
     all.into_iter().find(|container| container.pod == field(pod, "/metadata/name"))
 }
 
-fn is_ready(object: &Value) -> bool {
+pub fn is_ready(object: &Value) -> bool {
     let mut conditions = object["status"]["conditions"].as_array().into_iter().flatten();
     conditions.any(|condition| condition["type"] == "Ready" && condition["status"] == "True")
 }
@@ -214,11 +214,15 @@ pub fn get(cx: &mut Cx<'_>, client: &Client, resource: Resource, names: &[&str],
     }
 }
 
+/// What `kubectl` prints in place of an empty table.
+pub fn none_found(is_everywhere: bool, args: &Args<'_>) -> Done {
+    let place = if is_everywhere { String::new() } else { format!(" in {} namespace.", namespace(args)) };
+    Done { stderr: format!("No resources found{place}\n"), ..Done::default() }
+}
+
 fn table(cx: &Cx<'_>, resource: Resource, items: &[Value], args: &Args<'_>) -> Done {
     if items.is_empty() {
-        let is_everywhere = resource == Resource::Node || args.has("-A");
-        let place = if is_everywhere { String::new() } else { format!(" in {} namespace.", namespace(args)) };
-        return Done { stderr: format!("No resources found{place}\n"), ..Done::default() };
+        return none_found(resource == Resource::Node || args.has("-A"), args);
     }
     let (usual, wide) = match resource {
         Resource::Node => (

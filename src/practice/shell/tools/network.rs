@@ -23,6 +23,7 @@ use crate::{
         },
         world::World,
     },
+    remote::Look,
 };
 
 pub const TOOLS: &[Tool] = &[
@@ -31,6 +32,7 @@ pub const TOOLS: &[Tool] = &[
     Tool::new("ping", "HOST", "-c= -W=", ping),
     Tool::new("nc", "-zv HOST PORT", "-z -v -w=", nc),
     Tool::new("ss", "-ltnp", "-l -t -n -p -u -a", |cx, _| Ok(ss(cx))),
+    Tool::new("ip", "[-br] address|link|route", "-br|-brief -4 -c", ip),
     Tool::new("tc", "qdisc show\nqdisc del dev eth0 root\nqdisc add dev eth0 root tbf rate RATE", "-s", tc),
 ];
 
@@ -136,6 +138,11 @@ fn sockets<'a>(world: &'a World, host: &Host) -> Vec<Socket<'a>> {
     all
 }
 
+/// The program that listens on a port of a host.
+pub fn listener<'a>(world: &'a World, host: &Host, port: u16) -> Option<&'a str> {
+    sockets(world, host).into_iter().find(|socket| socket.port == port).map(|socket| socket.program)
+}
+
 fn ss(cx: &Cx<'_>) -> Done {
     let sockets = sockets(cx.world, cx.host()).into_iter().map(|Socket { address, port, program, pid }| {
         format!(
@@ -150,13 +157,55 @@ fn nc(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     let port = port.parse().map_err(|_| usage())?;
     let host = cx.resolve(name).and_then(|address| cx.host_at(address)).filter(|host| host.lets_in(port));
     let why = match host {
-        Some(host) if sockets(cx.world, host).iter().any(|socket| socket.port == port) => {
+        Some(host) if listener(cx.world, host, port).is_some() => {
             return Ok(lines([format!("Connection to {name} {port} port [tcp/*] succeeded!")]));
         }
         Some(_) => "Connection refused",
         None => "No route to host",
     };
     Err(fail(format!("nc: connect to {name} port {port} (tcp) failed: {why}")))
+}
+
+fn ip(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
+    let (object, rest) = args.operands.split_first().ok_or_else(usage)?;
+    if !matches!(rest, [] | ["show" | "s" | "list" | "ls"]) {
+        return Err(usage());
+    }
+    let name = cx.name();
+    let listed = crate::practice::ops::run(cx.world, &name, &Look::Addresses.into(), &[]).stdout;
+    let listed = String::from_utf8_lossy(&listed);
+    let addresses: Vec<_> = listed.lines().filter_map(|line| line.strip_prefix("eth0 ")).collect();
+    let links = [
+        "1: lo: <LOOPBACK,UP,LOWER_UP> mtu 65536 qdisc noqueue state UNKNOWN group default qlen 1000",
+        "2: eth0: <BROADCAST,MULTICAST,UP,LOWER_UP> mtu 1500 qdisc noqueue state UP group default qlen 1000",
+    ];
+    let links = match cx.host().line.rate_limit {
+        Some(_) => [links[0].to_owned(), links[1].replace("noqueue", "tbf")],
+        None => links.map(str::to_owned),
+    };
+    let own = cx.host().address;
+    match object {
+        object if "address".starts_with(object) && args.has("-br") => Ok(lines([
+            format!("{:16} {:14} 127.0.0.1/8", "lo", "UNKNOWN"),
+            format!("{:16} {:14} {}", "eth0", "UP", addresses.join(" ")),
+        ])),
+        object if "address".starts_with(object) => {
+            let [loopback, link] = links;
+            let own = addresses.iter().map(|address| format!("    inet {address} scope global eth0"));
+            Ok(lines([loopback, "    inet 127.0.0.1/8 scope host lo".into(), link].into_iter().chain(own)))
+        }
+        object if "link".starts_with(object) => {
+            Ok(lines(links.map(|link| link.replace(" group", " mode DEFAULT group"))))
+        }
+        object if "route".starts_with(object) => {
+            let network = own.to_string().rsplit_once('.').ok_or_else(usage)?.0.to_owned();
+            Ok(lines([
+                format!("default via {network}.1 dev eth0"),
+                format!("{network}.0/24 dev eth0 proto kernel scope link src {own}"),
+            ]))
+        }
+        _ => Err(usage()),
+    }
 }
 
 /// While a link has a limit, no new etcd member catches up.
