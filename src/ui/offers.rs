@@ -88,9 +88,18 @@ pub fn items(model: &Model) -> Vec<Item> {
 pub fn matching(model: &Model, typed: &str) -> Vec<Item> {
     let words: Vec<_> = typed.split_whitespace().map(str::to_lowercase).collect();
     grouped(model, |item, line| {
-        let texts = [item.label.as_str(), &item.note, line.id, line.purpose.title()];
+        let texts = [item.label.as_str(), &item.note, line.id, line.purpose.title(), synonyms(line.id)];
         words.iter().all(|word| texts.iter().any(|text| contains(text, word)))
     })
+}
+
+/// The words that operators try for an action, and that its title lacks.
+fn synonyms(id: &str) -> &'static str {
+    match id {
+        "undo" => "rollback roll back revert",
+        "backup" | "restore" => "snapshot",
+        _ => "",
+    }
 }
 
 /// The recommended actions, the most urgent one first, and then the others under the heading of their purpose.

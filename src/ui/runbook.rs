@@ -16,7 +16,7 @@ use crate::{
         markdown::{block, diff_block, text},
         questions::Foreseen,
     },
-    inspect::{Finding, Severity},
+    inspect::{Code, Finding, Severity},
     lang,
 };
 
@@ -26,7 +26,9 @@ pub fn markdown(title: &str, cluster: &Cluster, findings: &[Finding], steps: &[F
     let open: Vec<_> = rows.iter().filter(|step| !step.is_done()).collect();
     let mut parts =
         vec![format!("# {}: {}", text(&cluster.name), text(title)), overview(cluster, rows.len(), &open, later)];
-    let described = |severity| findings.iter().filter(move |finding| finding.severity == severity).map(describe);
+    let described = |severity| {
+        findings.iter().filter(move |finding| finding.severity == severity).map(|one| describe(one, cluster))
+    };
     add_list(trs!("Blockers: this plan cannot run yet"), described(Severity::Block), &mut parts);
     let warnings = brief::warnings(&open).into_iter().chain(described(Severity::Warn));
     add_list(trs!("Read before you approve"), warnings, &mut parts);
@@ -99,7 +101,12 @@ fn overview(cluster: &Cluster, all: usize, open: &[&StepRow], later: &Forecast) 
     lines.join("\n")
 }
 
-fn describe(finding: &Finding) -> String {
+/// The fix for a dead voter that leaves is this plan itself.
+fn describe(finding: &Finding, cluster: &Cluster) -> String {
+    let leaves = cluster.removed_hosts().any(|node| finding.host.as_ref() == Some(&node.name));
+    if leaves && finding.code == Code::EtcdDeadVoter {
+        return finding.headline();
+    }
     format!("{} — {}", finding.headline(), finding.fix)
 }
 

@@ -47,6 +47,7 @@ fn the_arrow_keys_and_typing_reach_an_action_without_a_digit() {
     let mut seat = small("cluster");
     seat.has_row(&["Masters", "2 Add masters", "3 Remove a master"]).types("jjjj").has_row(&["Settings", "▶ · Change"]);
     seat.send(key(KeyCode::Right)).has_row(&["▶ · Encrypt"]).types("k").has_row(&["Certificates", "▶ 4 Renew"]);
+    seat.types(":rollback").has_row(&["Undo the last change"]).types("\x1b");
     seat.types(":nothing like it").has_row(&["No action contains"]).types("\x1b:upgrade\r").has_row(&["Choose what"]);
 }
 

@@ -139,7 +139,8 @@ async fn a_copy_on_a_master_never_replaces_other_content() {
         host.history.values_mut().for_each(|text| *text = forged.clone().into());
     });
     check_from(&mut outage, "b").await;
-    assert_eq!(run_logs(&outage, "b").names().unwrap(), Vec::<std::path::PathBuf>::new());
+    let fetched = run_logs(&outage, "b").0.join(log.file_name().unwrap());
+    assert_eq!(std::fs::read_to_string(fetched).unwrap(), own);
     outage.desk.host("master02", |host| {
         host.history.values_mut().for_each(|text| *text = own.replace("\"why\":\"", "\"why\":\"other ").into());
     });
