@@ -1363,3 +1363,4 @@
 "Undo {task} by {who}, begun at {at}": "撤销 {who} 于 {at} 开始的{task}"
 "The unfinished change may be the cause, so finish it or roll it back first. If the problem remains: {fix}": "原因可能是那次未完成的变更，请先完成或回滚它。如果问题仍然存在：{fix}"
 "Fix this on your own machine, then check again.": "请在你自己的机器上解决这个问题，然后重新检查。"
+"Restore the access to the masters first. Their findings say what prevents it.": "请先恢复对各 master 的访问。它们各自的问题说明了原因。"

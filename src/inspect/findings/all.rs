@@ -34,23 +34,22 @@ pub fn findings(cluster: &Cluster, observed: &Observed, now: i64) -> Vec<Finding
     };
     // Certificates are checked by the hosts' clocks, not by the operator's, because the hosts use them.
     view.now = now.saturating_add(view.median_offset_ms().unwrap_or(0) / 1000);
-    // Without access to a master, the reason for that comes first.
-    let none_reached = view.current().next().is_none();
-    if none_reached {
-        hosts::check(&view);
-    }
     if let Err(why) = etcd {
+        let none_reached = view.current().next().is_none();
         let why = if none_reached { trs!("no existing master could be checked.") } else { why };
+        let fix = if none_reached {
+            trs!("Restore the access to the masters first. Their findings say what prevents it.")
+        } else {
+            view.etcd_advice(trs!("On the existing masters, check `systemctl status etcd` and `journalctl -u etcd`. In the cluster file, check the addresses, ports and certificate paths."))
+        };
         view.on(None).block(
             Code::EtcdNoAnswer,
             trs!("etcd does not respond"),
             tr!("It is unknown whether the cluster has quorum: {why}", why),
-            view.etcd_advice(trs!("On the existing masters, check `systemctl status etcd` and `journalctl -u etcd`. In the cluster file, check the addresses, ports and certificate paths.")),
+            fix,
         );
     }
-    if !none_reached {
-        hosts::check(&view);
-    }
+    hosts::check(&view);
     identity::check(&view);
     joining::check(&view, &observed.joining);
     parity::check(&view, &observed.parity);
@@ -118,5 +117,9 @@ mod tests {
         base.etcd = Err("10.10.33.37:2379: connection refused".into());
         let found = base.only(Severity::Block, "etcd does not respond");
         assert!(found.why.contains("connection refused") && found.fix.contains("systemctl status etcd"));
+        for master in ["master01", "master02", "master03"] {
+            base.down(master);
+        }
+        base.assert_found(Severity::Block, "etcd does not respond", "Restore the access");
     }
 }
