@@ -18,7 +18,7 @@ fn without_arguments_it_begins_with_the_files_there_are_and_opens_one() {
     let shown = terminal.sees("Guided tour");
     assert!(shown.contains("▶ 1 prod") && shown.contains("2 prod (spare)"), "{shown}");
     terminal.press("\r");
-    let shown = terminal.sees("Add masters");
+    let shown = terminal.sees("none of the 5 hosts is reachable");
     assert!(shown.lines().next().is_some_and(|l| l.contains("prod")), "{shown}");
     terminal.press("\u{1b}");
     assert!(terminal.sees("Guided tour").contains("✗ none of the"), "the result of the check is kept");
