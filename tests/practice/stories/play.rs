@@ -107,12 +107,12 @@ struct Site {
     file: File,
     /// The hosts that have been members all the time, which no undo has a reason to remove.
     founders: BTreeSet<HostName>,
-    /// The jump hosts on which a step for this cluster was approved.
-    known_to: BTreeSet<JumpHost>,
+    /// Whether a step for this cluster was approved. The masters share its run log with all jump hosts.
+    has_runs: bool,
     /// The jump host that has just renewed certificates or added masters, if nothing has happened since.
     can_undo: Option<JumpHost>,
-    /// The jump hosts whose unfinished addition may include a master that someone has since joined with kubeadm.
-    overtaken: BTreeSet<JumpHost>,
+    /// Whether an unfinished addition may include a master that someone has since joined with kubeadm.
+    is_overtaken: bool,
     /// Whether etcd has neither lost its data nor been restored, so that retention has no reason to keep more backups.
     has_one_history: bool,
 }
@@ -137,9 +137,9 @@ impl Stage {
                 practice,
                 file: File::new(shape, which),
                 founders,
-                known_to: BTreeSet::new(),
+                has_runs: false,
                 can_undo: None,
-                overtaken: BTreeSet::new(),
+                is_overtaken: false,
                 has_one_history: true,
             };
             site.rest().await;
@@ -246,14 +246,14 @@ impl Site {
         self.has_one_history &= !has_restored;
         self.can_undo = (must_succeed && self.has_undo(command, &told, &attendant)).then_some(command.from);
         if matches!(command.verb, Verb::Apply(_)) && told.ended.ending == Ending::Done && told.has_changed {
-            self.overtaken.remove(&command.from);
+            self.is_overtaken = false;
         }
         let (now, mismatched_now) = self.practice.with(|world| (Health::of(world), judge::mismatched(world)));
         let mismatched: Vec<_> = mismatched_now.difference(&mismatched).cloned().collect();
         let mut worse = health.worse(&now, &self.left(&command.verb, &attendant));
         worse.extend(self.practice.with(|world| banister::practice::kube::applications::harm(world)));
-        let is_stranger = command.verb == Verb::Undo && !self.known_to.contains(&command.from);
-        self.known_to.extend((command.verb != Verb::Undo && attendant.has_approved()).then_some(command.from));
+        let is_stranger = command.verb == Verb::Undo && !self.has_runs;
+        self.has_runs |= command.verb != Verb::Undo && attendant.has_approved();
 
         let wrong = |broken, details| Some(Wrong { broken, by: command.verb.word().into(), details });
         let wrong = if let Some(wrong) = attendant.wrong() {
@@ -291,7 +291,7 @@ impl Site {
         {
             wrong(Broken::BadDefrag, flaw.into())
         } else if is_stranger && told.has_changed {
-            wrong(Broken::UndoInAnotherCluster, "this jump host has never changed this one".into())
+            wrong(Broken::UndoInAnotherCluster, "no jump host has changed this one".into())
         } else {
             None
         };
@@ -301,7 +301,7 @@ impl Site {
     fn has_undo(&self, command: &Command, told: &Told, attendant: &Attendant) -> bool {
         let is_reversible = match command.verb {
             // `undo` never removes a member that it has not added.
-            Verb::Apply(_) if self.overtaken.contains(&command.from) => false,
+            Verb::Apply(_) if self.is_overtaken => false,
             Verb::Apply(_) => self.file.masters.values().all(|listed| *listed == Listed::Stays),
             Verb::Renew(_) => true,
             _ => false,
@@ -385,7 +385,7 @@ impl Site {
                     encryption::share_with(world, &master.name());
                     others::balance(world, &master.name(), true);
                     if self.file.masters.insert(master, Listed::Stays) == Some(Listed::Stays) {
-                        self.overtaken.extend(&self.known_to);
+                        self.is_overtaken |= self.has_runs;
                     }
                 }
             }
