@@ -83,7 +83,7 @@ fn compact(story: &Story) {
 }
 
 fn running(story: &Story) -> String {
-    story.kubectl("k -n lab-apps get pods --field-selector status.phase=Running -L app --no-headers | awk '{ print $NF }' | grep -x '[a-z]*' | grep -vx import | sort")
+    story.kubectl("k -n lab-apps get pods --field-selector status.phase=Running -L app --no-headers | awk '!/Terminating/ { print $NF }' | grep -x '[a-z]*' | grep -vx import | sort")
 }
 
 /// Deletes the namespace with `delete`, and writes another object. After `recover`, both must be there.
