@@ -24,7 +24,8 @@ pub(super) async fn read_masters(cluster: &mut Cluster, remote: &Reader) {
     let confirmed = models.iter().filter(|(host, _)| !cluster.unconfirmed.contains(host));
     let confirmed: Vec<_> = confirmed.map(|(_, model)| model).collect();
     cluster.ports = ports_of(cluster, &confirmed);
-    if let Some(model) = confirmed.iter().filter(|model| gaps(model) < 2).min_by_key(|model| gaps(model)) {
+    let is_master = |model: &HostModel| gaps(model) < 2 || model.layout.kube.installed != cluster.installed();
+    if let Some(model) = confirmed.iter().filter(|model| is_master(model)).min_by_key(|model| gaps(model)) {
         cluster.layouts.set_usual(model.layout.clone());
     }
     read_names(cluster, remote, &models).await;

@@ -87,6 +87,30 @@ async fn a_deleted_file_is_named_first_and_replaced_without_a_restart() {
     assert_eq!(outage.processes(), processes);
 }
 
+/// No master is left that could tell the paths of the others.
+#[tokio::test(start_paused = true)]
+async fn manifests_that_were_moved_away_on_all_masters_are_named_first_and_put_back() {
+    let all = ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"];
+    for (layout, pods) in [("kubeadm", &all[1..2]), ("kubeadm", &all[..]), ("kubespray", &all[1..])] {
+        let mut outage = cluster(layout);
+        if layout == "kubespray" {
+            outage.fix(&["master01"], |host| Fault::HostDown { host });
+        }
+        let maps = outage.maps();
+        for (host, pod) in MASTERS.into_iter().flat_map(|host| pods.iter().map(move |pod| (host, pod))) {
+            let path = format!("/etc/kubernetes/manifests/{pod}.yaml");
+            write(&outage, host, &format!("/root/{pod}.yaml"), read(&outage, host, &path).unwrap());
+            delete(&outage, host, &path);
+        }
+        outage.desk.practice.pass(Duration::from_mins(5));
+        let blockers = Box::pin(outage.session().check()).await.observed.blocking();
+        assert!(blockers[0].what.contains(&format!("manifests/{}.yaml is missing", pods[0])), "{blockers:#?}");
+        assert!(blockers.iter().all(|blocker| !blocker.fix.contains("layout.")), "{blockers:#?}");
+        repair(&mut outage).await.ends(Outcome::Done);
+        assert_eq!(outage.maps(), maps);
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_key_without_a_source_blocks_and_does_not_recommend_the_repair() {
     let mut outage = cluster("kubeadm");

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Component, Components, Runs};
+use super::{Component, Components, Runs, traces};
 use crate::{
     cluster::{
         Cluster, EtcdFiles, EtcdLayout, EtcdRuns, HostName, Installed, KeyPair, Keys, KubeLayout, KubeUnits, Layout,
@@ -35,7 +35,16 @@ impl HostModel {
             return Ok(Self { components, layout: likely.clone(), etcd });
         }
         let keys = cluster.layouts.keys();
-        let given = Files::read(remote, host, keys.paths()).await?;
+        let is_unknown_master = apiserver.is_none()
+            && likely.kube.installed != Installed::Kubeadm
+            && cluster.masters.keep.iter().any(|master| master.name == *host);
+        let mut paths = keys.paths();
+        paths.extend(traces::paths(likely).into_iter().filter(|_| is_unknown_master));
+        let given = Files::read(remote, host, paths).await?;
+        let can_have_etcd_pod =
+            !cluster.has_external_etcd() && !etcd.as_ref().is_some_and(|etcd| matches!(etcd.runs, Runs::Unit(_)));
+        let traced = traces::of_kubeadm(likely, can_have_etcd_pod, |path| given.get(path).is_some());
+        let likely = traced.as_ref().unwrap_or(likely);
         let keys = keys.existing(|path| given.get(path).is_some());
         let sources = Sources {
             keys: &keys,
@@ -252,11 +261,15 @@ impl Sources<'_> {
         // Most masters do not have this key.
         let missing = if ca.cert == likely.ca.cert { likely.ca.key.clone() } else { ca.key };
         ca.key = files.first(ca_keys(&ca.cert)).unwrap_or(missing);
+        // An installer with its own names has no client.crt, and no apiserver is left to name its client certificate.
+        let lacks_client = self.apiserver.is_none()
+            && likely.client == usual.client
+            && self.named_peer().is_some_and(|peer| peer != usual.peer);
         // No flag names the certificate of etcdctl. Without one, that of the apiserver serves.
         let client = match pair_of(self.apiserver, "etcd-certfile", "etcd-keyfile") {
             _ if self.etcd_runs() == EtcdRuns::Unit && files.get(&usual.client.cert).is_some() => usual.client.clone(),
             // A member is a client of the others.
-            None if self.is_external => self.named_peer().unwrap_or_else(|| likely.client.clone()),
+            None if self.is_external || lacks_client => self.named_peer().unwrap_or_else(|| likely.client.clone()),
             named => named.unwrap_or_else(|| likely.client.clone()),
         };
         EtcdFiles {

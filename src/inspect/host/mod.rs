@@ -21,6 +21,7 @@ mod runs;
 mod seen;
 mod shared;
 mod storage;
+mod traces;
 mod units;
 
 pub use certificates::{certificates_of, is_rotated};
