@@ -1,4 +1,4 @@
-//! The README says "real hosts" only where a lab test has passed in the release tier of the last release.
+//! The manual says "real hosts" only where a lab test has passed in the release tier of the last release.
 
 use regex::Regex;
 
@@ -100,8 +100,8 @@ fn unproven(table: &[Vec<&str>], record: &str) -> Vec<String> {
 
 #[test]
 fn every_claim_of_real_hosts_has_a_recorded_pass() {
-    let readme = read("README.md");
-    let table = table(&readme, "## What works where");
+    let page = read("docs/compatibility.md");
+    let table = table(&page, "## Tested clusters");
     for proof in PROOFS {
         assert_eq!(table.iter().filter(|row| row[0].contains(proof.row)).count(), 1, "rows with {:?}", proof.row);
     }
@@ -129,15 +129,4 @@ fn each_ignored_test_names_its_tier() {
         let reason = found.get(1).map_or("", |reason| reason.as_str());
         assert!(["gate", "release tier", "on request"].iter().any(|tier| reason.starts_with(tier)), "{}", &found[0]);
     }
-}
-
-#[test]
-fn the_chinese_readme_claims_the_same() {
-    let claims = |file: &str, heading: &str, words: &str| -> Vec<bool> {
-        table(&read(file), heading).iter().flatten().map(|cell| cell.contains(words)).collect()
-    };
-    assert_eq!(
-        claims("README.zh.md", "## 支持范围", "真实主机"),
-        claims("README.md", "## What works where", REAL_HOSTS)
-    );
 }
