@@ -148,7 +148,10 @@ fn curl_jq_ip_and_events_show_the_state_of_the_cluster() {
             0,
             "10.10.33.38\n",
         ),
-        ("kubectl get nodes -o json | jq '.items | map(.kind)'", UNSUPPORTED, "map("),
+        ("kubectl get nodes -o json | jq '.items | sort_by(.kind)'", UNSUPPORTED, "sort_by("),
+        ("kubectl get nodes -o json | jq -c '.items | map({name: .metadata.name})'", 0, r#"[{"name":"master01"},"#),
+        ("ip -4 addr show dev eth0 | grep -c inet", 0, "1\n"),
+        ("ip addr show eth9", 1, "does not exist"),
         ("ip -br a", 0, "10.10.33.37/24"),
         ("ip route", 0, "src 10.10.33.37"),
         ("kubectl get events -n kube-system", 0, "No resources found"),
@@ -156,6 +159,9 @@ fn curl_jq_ip_and_events_show_the_state_of_the_cluster() {
         (etcd, 7, "Failed to connect"),
         ("kubectl get events -n kube-system", 0, "BackOff"),
         ("history | grep -c curl", 0, "6\n"),
+        ("curl http://127.0.0.1:2381/health", 0, r#""health":"true""#),
+        ("ssh master02 curl http://127.0.0.1:2381/health", 7, "Failed to connect"),
+        ("ssh master02 curl -s http://127.0.0.1:2381/health 2>&1 | wc -l", 0, "0\n"),
     ] {
         let exchange = shell.run(line);
         assert!(exchange.status == status && exchange.output.contains(output), "{exchange:?}");

@@ -121,7 +121,7 @@ impl Served {
 }
 
 /// The simulated disk takes 1.5 ms for each sync, once a second.
-fn metrics(quota: impl std::fmt::LowerExp, elections: u64, seconds: u64) -> String {
+pub fn metrics(quota: impl std::fmt::LowerExp, elections: u64, seconds: u64) -> String {
     let syncs = ["wal_fsync", "backend_commit"].map(|kind| {
         let name = format!("etcd_disk_{kind}_duration_seconds");
         format!("{name}_bucket{{le=\"0.002\"}} {seconds}\n{name}_sum {}e-4\n{name}_count {seconds}\n", seconds * 15)

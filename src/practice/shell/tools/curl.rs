@@ -10,12 +10,12 @@ use super::{
 use crate::{
     cluster::HostName,
     practice::{
-        etcd::links,
+        etcd::{links, model::Process, server::metrics},
         kube::kubelet,
         ops::Done,
         shell::{
             args::Args,
-            context::{Cx, Ran, unsupported, usage},
+            context::{Cx, Ran, usage},
         },
     },
 };
@@ -25,10 +25,14 @@ pub const TOOLS: &[Tool] = &[Tool::new(
     "[-k|--cacert FILE] [--cert FILE --key FILE] https://HOST:6443/PATH
      --cacert FILE --cert FILE --key FILE https://HOST:2379/health|version
      -k https://127.0.0.1:10257|10259/healthz
-     http://127.0.0.1:10248/healthz",
+     http://127.0.0.1:10248/healthz
+     http://127.0.0.1:2381/health|metrics",
     "-k|--insecure -s|--silent -S -f|--fail -L -m|--max-time= --cacert= --cert|-E= --key=",
     curl,
 )];
+
+/// kubeadm makes etcd serve its health and its metrics here, without TLS and only on loopback.
+const ETCD_METRICS_PORT: u16 = 2381;
 
 struct Request<'a> {
     name: &'a str,
@@ -70,6 +74,13 @@ impl Request<'_> {
 }
 
 fn curl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
+    fetch(cx, args).map_err(|failure| {
+        let is_silent = args.has("-s") && !args.has("-S") && failure.stderr.starts_with("curl: (");
+        if is_silent { Done::failed(failure.status, "") } else { failure }
+    })
+}
+
+fn fetch(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     let [url] = args.operands[..] else { return Err(usage()) };
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let (server, path) = rest.find('/').map_or((rest, "/"), |at| rest.split_at(at));
@@ -95,7 +106,13 @@ fn curl(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
             cx.world.kube.kubelets.get(&host).ok_or_else(|| request.no_connection())?;
             (200, "ok".into())
         }
-        (_, _, Some(_)) if port == 2381 => return Err(unsupported(url)),
+        ("http", _, Some(host))
+            if port == ETCD_METRICS_PORT && is_local && cx.world.hosts[&host].program("kubeadm").is_some() =>
+        {
+            let mut own = cx.world.etcd.processes.iter().filter(|process| process.host == host);
+            let process = own.next().ok_or_else(|| request.no_connection())?;
+            status_of_etcd(cx, process, path)?
+        }
         ("http", Some("sshd") | None, _) => return Err(request.no_connection()),
         ("http", ..) => (400, "Client sent an HTTP request to an HTTPS server.\n".into()),
         ("https", Some("etcd"), Some(host)) => ask_etcd(cx, &host, &request)?,
@@ -143,16 +160,23 @@ fn ask_etcd(cx: &Cx<'_>, host: &HostName, request: &Request<'_>) -> Ran<(u16, St
             if request.cert.is_some() { "sslv3 alert bad certificate" } else { "tlsv13 alert certificate required" };
         return Err(error(56, format!("OpenSSL SSL_read: {alert}, errno 0")));
     }
+    if is_peer && request.path != "/version" {
+        return Ok((404, "404 page not found\n".into()));
+    }
+    status_of_etcd(cx, process, request.path)
+}
+
+fn status_of_etcd(cx: &Cx<'_>, process: &Process, path: &str) -> Ran<(u16, String)> {
     let (cluster, version) = (&cx.world.etcd.clusters[&process.cluster], process.version);
     let health = |is_healthy: bool, reason: &str| {
         (if is_healthy { 200 } else { 503 }, json!({ "health": is_healthy.to_string(), "reason": reason }).to_string())
     };
-    Ok(match request.path {
+    Ok(match path {
         "/version" => {
             let minor = format!("{}.{}.0", version.0, version.1);
             (200, json!({ "etcdserver": version.to_string(), "etcdcluster": minor }).to_string())
         }
-        "/health" if is_peer => (404, "404 page not found\n".into()),
+        "/metrics" => (200, metrics(process.config.quota, cluster.term, cx.world.clock.now().as_secs())),
         "/health" => match cluster.alarms.first() {
             Some((_, kind)) => health(false, if *kind == 1 { "ALARM NOSPACE" } else { "ALARM CORRUPT" }),
             None if cluster.leader_seen_by(process.member) == 0 => health(false, "RAFT NO LEADER"),

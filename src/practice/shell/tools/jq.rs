@@ -14,13 +14,16 @@ use crate::practice::{
 pub const TOOLS: &[Tool] = &[Tool::new(
     "jq",
     "[-r] [-c] '.KEY[0].KEY[] | FILTER, FILTER' [FILE]
-     'keys' | 'length' | 'select(FILTER == VALUE)' | 'select(FILTER != VALUE)'",
+     'keys' | 'length' | 'select(FILTER == VALUE)' | 'select(FILTER != VALUE)'
+     '{KEY, KEY: FILTER}' | '[FILTER]' | 'map(FILTER)'",
     "-r|--raw-output -c|--compact-output -M",
     jq,
 )];
 
 /// A filter can multiply its results at each stage.
 const MOST_RESULTS: usize = 10_000;
+/// The limit for brackets, stages and commas, because together they can multiply the size of a value.
+const MOST_PARTS: usize = 16;
 
 fn error(message: impl std::fmt::Display) -> Done {
     Done::failed(5, format!("jq: error: {message}\n"))
@@ -28,6 +31,9 @@ fn error(message: impl std::fmt::Display) -> Done {
 
 fn jq(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     let filter = args.operands.first().unwrap_or(&".");
+    if filter.matches(['(', '[', '{', '|', ',']).count() > MOST_PARTS {
+        return Err(unsupported(filter));
+    }
     let input = cx.text("jq: error: Could not open", args.operands_or(1, "-")[0])?;
     let mut results = Vec::new();
     for value in serde_json::Deserializer::from_str(&input).into_iter() {
@@ -46,8 +52,8 @@ fn split<'f>(filter: &'f str, operator: &str) -> Vec<&'f str> {
     for (at, c) in filter.char_indices() {
         match c {
             '"' => is_quoted = !is_quoted,
-            '(' | '[' if !is_quoted => depth += 1,
-            ')' | ']' if !is_quoted => depth -= 1,
+            '(' | '[' | '{' if !is_quoted => depth += 1,
+            ')' | ']' | '}' if !is_quoted => depth -= 1,
             _ if !is_quoted && depth == 0 && at >= start && filter[at..].starts_with(operator) => {
                 parts.push(filter[start..at].trim());
                 start = at + operator.len();
@@ -77,7 +83,17 @@ fn evaluate(filter: &str, input: Value) -> Ran<Vec<Value>> {
 }
 
 fn evaluate_term(term: &str, input: &Value) -> Ran<Vec<Value>> {
-    if let Some(condition) = term.strip_prefix("select(").and_then(|rest| rest.strip_suffix(')')) {
+    let between = |start: &str, end: char| term.strip_prefix(start)?.strip_suffix(end);
+    if let Some(filter) = between("[", ']') {
+        return Ok(vec![evaluate(filter, input.clone())?.into()]);
+    }
+    if let Some(filter) = between("map(", ')') {
+        return Ok(vec![evaluate(&format!(".[] | {filter}"), input.clone())?.into()]);
+    }
+    if let Some(fields) = between("{", '}') {
+        return object(fields, input).map(|object| vec![object]);
+    }
+    if let Some(condition) = between("select(", ')') {
         let (sides, is_equal) = match split(condition, "==") {
             sides if sides.len() == 2 => (sides, true),
             _ => (split(condition, "!="), false),
@@ -98,6 +114,20 @@ fn evaluate_term(term: &str, input: &Value) -> Ran<Vec<Value>> {
         ("keys", Value::Array(items)) => (0..items.len()).collect(),
         _ => return Ok(follow(term, input)?.into_iter().cloned().collect()),
     }])
+}
+
+/// Builds an object whose fields each have exactly one value.
+fn object(fields: &str, input: &Value) -> Ran<Value> {
+    let field = |field: &str| {
+        let (key, filter) = match split(field, ":")[..] {
+            [key] => (key, format!(".{key}")),
+            [key, filter] => (key, filter.to_owned()),
+            _ => return Err(unsupported(field)),
+        };
+        let [value] = <[Value; 1]>::try_from(evaluate(&filter, input.clone())?).map_err(|_| unsupported(field))?;
+        Ok((key.trim_matches('"').to_owned(), value))
+    };
+    split(fields, ",").into_iter().map(field).collect::<Ran<_>>().map(Value::Object)
 }
 
 /// The values at a path such as `.items[].metadata["name"]`.

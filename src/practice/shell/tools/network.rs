@@ -32,7 +32,7 @@ pub const TOOLS: &[Tool] = &[
     Tool::new("ping", "HOST", "-c= -W=", ping),
     Tool::new("nc", "-zv HOST PORT", "-z -v -w=", nc),
     Tool::new("ss", "-ltnp", "-l -t -n -p -u -a", |cx, _| Ok(ss(cx))),
-    Tool::new("ip", "[-br] address|link|route", "-br|-brief -4 -c", ip),
+    Tool::new("ip", "[-br] address|link [show [DEVICE]]\nroute", "-br|-brief -4 -c", ip),
     Tool::new("tc", "qdisc show\nqdisc del dev eth0 root\nqdisc add dev eth0 root tbf rate RATE", "-s", tc),
 ];
 
@@ -168,9 +168,18 @@ fn nc(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
 
 fn ip(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     let (object, rest) = args.operands.split_first().ok_or_else(usage)?;
-    if !matches!(rest, [] | ["show" | "s" | "list" | "ls"]) {
-        return Err(usage());
+    let device = match rest {
+        [] | ["show" | "s" | "list" | "ls"] => None,
+        ["show" | "s" | "list" | "ls", device] | ["show" | "s" | "list" | "ls", "dev", device] => Some(*device),
+        _ => return Err(usage()),
+    };
+    if let Some(unknown) = device.filter(|device| !["lo", "eth0"].contains(device)) {
+        return Err(fail(format!("Device \"{unknown}\" does not exist.")));
     }
+    let chosen = |loopback: Vec<String>, link: Vec<String>| {
+        let all = [("lo", loopback), ("eth0", link)].into_iter();
+        Ok(lines(all.filter(|(name, _)| device.is_none_or(|device| device == *name)).flat_map(|(_, own)| own)))
+    };
     let name = cx.name();
     let listed = crate::practice::ops::run(cx.world, &name, &Look::Addresses.into(), &[]).stdout;
     let listed = String::from_utf8_lossy(&listed);
@@ -185,19 +194,23 @@ fn ip(cx: &mut Cx<'_>, args: &Args<'_>) -> Ran {
     };
     let own = cx.host().address;
     match object {
-        object if "address".starts_with(object) && args.has("-br") => Ok(lines([
-            format!("{:16} {:14} 127.0.0.1/8", "lo", "UNKNOWN"),
-            format!("{:16} {:14} {}", "eth0", "UP", addresses.join(" ")),
-        ])),
+        object if "address".starts_with(object) && args.has("-br") => chosen(
+            vec![format!("{:16} {:14} 127.0.0.1/8", "lo", "UNKNOWN")],
+            vec![format!("{:16} {:14} {}", "eth0", "UP", addresses.join(" "))],
+        ),
         object if "address".starts_with(object) => {
             let [loopback, link] = links;
             let own = addresses.iter().map(|address| format!("    inet {address} scope global eth0"));
-            Ok(lines([loopback, "    inet 127.0.0.1/8 scope host lo".into(), link].into_iter().chain(own)))
+            chosen(
+                vec![loopback, "    inet 127.0.0.1/8 scope host lo".into()],
+                std::iter::once(link).chain(own).collect(),
+            )
         }
         object if "link".starts_with(object) => {
-            Ok(lines(links.map(|link| link.replace(" group", " mode DEFAULT group"))))
+            let [loopback, link] = links.map(|link| vec![link.replace(" group", " mode DEFAULT group")]);
+            chosen(loopback, link)
         }
-        object if "route".starts_with(object) => {
+        object if "route".starts_with(object) && device.is_none() => {
             let network = own.to_string().rsplit_once('.').ok_or_else(usage)?.0.to_owned();
             Ok(lines([
                 format!("default via {network}.1 dev eth0"),
