@@ -3,12 +3,16 @@
 use super::{Action, ActionContext, ActionError, ShortCommand, Shown, copy::CopyFile, run::run_op};
 use crate::{
     cluster::HostName,
+    formats::secrets::masked,
     guard::Impact,
     remote::{
         Content, Do, Op, Put,
         op::{JoinPhase, Owner},
+        short::word,
     },
 };
+
+const CONFIG: &str = "join.yaml";
 
 /// Runs phases on a new master. The configuration and the kubeconfig that it names exist only during this action.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,14 +29,22 @@ pub struct Join {
 impl Join {
     fn short(&self) -> Vec<ShortCommand> {
         let (make, phases, remove) = self.ops();
-        let rest = ShortCommand::of(&self.host, phases.into_iter().chain([remove]));
+        let short = |op: Op| match &op {
+            Op::Put(Put::WriteFile { path, .. }) if path.ends_with(CONFIG) => {
+                let lines: Vec<_> = masked(&self.config).lines().map(word).collect();
+                let command = format!(r"printf '%s\n' {} >{}", lines.join(" "), word(&path.to_string_lossy()));
+                vec![ShortCommand::on(&self.host, command)]
+            }
+            _ => ShortCommand::of(&self.host, [op]),
+        };
+        let rest = phases.into_iter().chain([remove]).flat_map(short).collect();
         [ShortCommand::of(&self.host, [make]), self.kubeconfig.shown().short, rest].concat()
     }
 
     /// Operations before and after the copy of the kubeconfig, and the last one.
     fn ops(&self) -> (Op, Vec<Op>, Op) {
         let dir = self.kubeconfig.to_path.parent().unwrap_or(&self.kubeconfig.to_path).to_owned();
-        let path = dir.join("join.yaml");
+        let path = dir.join(CONFIG);
         let write = |path, content| Put::WriteFile { path, content, mode: 0o600, owner: Owner::root(), backup: None };
         let bypass = self.bypass.clone().map(|content| write(self.kubeconfig.to_path.clone(), content));
         let writes = bypass.into_iter().chain([write(path.clone(), Content::Text(self.config.clone()))]);

@@ -29,7 +29,9 @@ mod hidden;
 mod list;
 mod placeholders;
 mod ranges;
+mod sentence;
 mod translate;
+mod width;
 mod wrap;
 
 pub use amounts::{age, bytes};
@@ -40,5 +42,7 @@ pub use hidden::is_hidden;
 pub use list::{listed, some_of};
 pub use placeholders::fill;
 pub use ranges::ranges;
+pub use sentence::sentence;
 pub use translate::{CHINESE, Lang, choose, current, lookup, plural, words};
+pub use width::{fit, take, width};
 pub use wrap::wrap_options;

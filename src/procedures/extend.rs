@@ -119,7 +119,7 @@ impl Procedure for Extend {
         let recommended = |note| Verdict::Recommended { note, next: Next::plan(*self) };
         let verdict = match (now.observed.findings.iter().find(|finding| blocks(finding)), left) {
             (Some(finding), _) => Verdict::Blocked(Box::new(finding.clone())),
-            (_, None) => Verdict::No(tr!("blocked: fix the first finding above")),
+            (_, None) => Verdict::No(tr!("blocked: fix the first finding of the check")),
             _ if now.observed.transitions().pending.contains_key(&Work::Extension) => {
                 recommended(tr!("continue the stopped run"))
             }

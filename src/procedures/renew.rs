@@ -147,7 +147,7 @@ impl Procedure for Renew {
 
 impl Renew {
     fn verdict(self, now: &Situation) -> Verdict {
-        let Some(days) = days_left(now) else { return Verdict::No(tr!("blocked: fix the first finding above")) };
+        let Some(days) = days_left(now) else { return Verdict::No(tr!("blocked: fix the first finding of the check")) };
         // With expired certificates, a living master can look dead.
         let by_dead = if days < 0 { None } else { now.blocked_by_dead() };
         if let Some(verdict) = now.blocked(&self).or(by_dead).or_else(|| now.stopped(&self)) {

@@ -359,7 +359,7 @@ impl Procedure for Repair {
         let findings = &now.observed.findings;
         let verdict = match findings.iter().filter(|finding| finding.is_repairable()).count() {
             0 if findings.iter().any(|one| one.severity == Severity::Block && !one.is_about_removing_all()) => {
-                Verdict::No(tr!("blocked: fix the first finding above"))
+                Verdict::No(tr!("blocked: fix the first finding of the check"))
             }
             0 => Verdict::No(tr!("not needed: nothing to repair")),
             count => Verdict::Recommended {

@@ -329,7 +329,7 @@ impl Procedure for Restore {
         } else if voters.is_ok_and(|voters| voters.margin() >= 0) {
             Verdict::No(tr!("not needed: etcd has quorum"))
         } else if now.cluster.masters.all().all(|node| now.observed.host(&node.name).is_none()) {
-            Verdict::No(tr!("blocked: fix the first finding above"))
+            Verdict::No(tr!("blocked: fix the first finding of the check"))
         } else if now.cluster.etcd().all().filter(has_data).count() > total / 2 {
             Verdict::No(tr!("not needed: most members have their data"))
         } else {

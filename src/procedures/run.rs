@@ -61,7 +61,7 @@ pub struct Workplace {
 }
 
 impl Workplace {
-    pub(super) fn now(&self) -> jiff::Timestamp {
+    pub fn now(&self) -> jiff::Timestamp {
         self.date.unwrap_or_else(jiff::Timestamp::now)
     }
 }

@@ -152,6 +152,6 @@ fn blocked(model: &Model, finding: &Finding) -> String {
         _ if model.holds_back() => tr!("blocked: find and fix the fault first"),
         Some(host) => tr!("blocked: fix the problem on {host} first", host),
         None if finding.code == Code::CertExpired => tr!("blocked: renew the expired certificates first"),
-        None => tr!("blocked: fix the first finding above"),
+        None => tr!("blocked: fix the first finding of the check"),
     }
 }

@@ -20,17 +20,37 @@ use crate::{
     lang,
 };
 
+/// What a runbook says about itself, before its steps.
+#[derive(Debug, Clone, Default)]
+pub struct Cover {
+    pub title: String,
+    /// When the plan was made.
+    pub time: jiff::Timestamp,
+    pub is_simulated: bool,
+    /// What the operator has to do or know before the run.
+    pub notes: Vec<String>,
+}
+
 /// Every text that can come from a host passes through [`text`] or a fenced block.
-pub fn markdown(title: &str, cluster: &Cluster, findings: &[Finding], steps: &[Foreseen], later: &Forecast) -> String {
+pub fn markdown(
+    cover: &Cover,
+    cluster: &Cluster,
+    findings: &[Finding],
+    steps: &[Foreseen],
+    later: &Forecast,
+) -> String {
     let rows: Vec<_> = steps.iter().cloned().map(StepRow::new).collect();
     let open: Vec<_> = rows.iter().filter(|step| !step.is_done()).collect();
-    let mut parts =
-        vec![format!("# {}: {}", text(&cluster.name), text(title)), overview(cluster, rows.len(), &open, later)];
+    let mut parts = vec![
+        format!("# {}: {}", text(&cluster.name), text(&cover.title)),
+        origin(cover),
+        overview(cluster, rows.len(), &open, later),
+    ];
     let described = |severity| {
         findings.iter().filter(move |finding| finding.severity == severity).map(|one| describe(one, cluster))
     };
     add_list(trs!("Blockers: this plan cannot run yet"), described(Severity::Block), &mut parts);
-    let warnings = brief::warnings(&open).into_iter().chain(described(Severity::Warn));
+    let warnings = cover.notes.iter().cloned().chain(brief::warnings(&open)).chain(described(Severity::Warn));
     add_list(trs!("Read before you approve"), warnings, &mut parts);
     let all = entries(&rows, 0..rows.len());
     for phase in all.chunk_by(|a, b| a.first().info.phase.title == b.first().info.phase.title) {
@@ -58,6 +78,15 @@ fn later_stage(stage: &LaterStage, earlier: usize) -> String {
     std::iter::once(heading).chain(steps).collect::<String>().trim_end().into()
 }
 
+fn origin(cover: &Cover) -> String {
+    let (version, time) = (env!("CARGO_PKG_VERSION"), cover.time.strftime("%Y-%m-%d %H:%M UTC"));
+    if cover.is_simulated {
+        tr!("banister {version} made this plan at {time} **from a simulated cluster, for practice.**", version, time)
+    } else {
+        tr!("banister {version} made this plan at {time} from the live cluster, and changed nothing.", version, time)
+    }
+}
+
 /// `all` is the number of steps including those that are already done, because the runbook numbers those too.
 fn overview(cluster: &Cluster, all: usize, open: &[&StepRow], later: &Forecast) -> String {
     if open.is_empty() && later.stages.is_empty() {
@@ -67,8 +96,7 @@ fn overview(cluster: &Cluster, all: usize, open: &[&StepRow], later: &Forecast) 
     let time = open.iter().map(|step| step.usual()).sum::<Duration>() + later.expected();
     let mut lines = vec![
         tr!(
-            "banister {version} made this plan from the live cluster, and changed nothing. It has {steps}, and takes about {time}.",
-            version = env!("CARGO_PKG_VERSION"),
+            "It has {steps}, and takes about {time}.",
             steps = tr!("{n} step" | "{n} steps" % count),
             time = lang::age(time.as_secs())
         ),
@@ -111,7 +139,7 @@ fn describe(finding: &Finding, cluster: &Cluster) -> String {
 }
 
 fn add_list(heading: &str, items: impl Iterator<Item = String>, parts: &mut Vec<String>) {
-    let items: Vec<_> = items.map(|item| format!("- {}", text(&item))).collect();
+    let items: Vec<_> = items.map(|item| format!("- {}", text(&lang::sentence(&item)))).collect();
     if !items.is_empty() {
         parts.push(format!("## {heading}\n\n{}", items.join("\n")));
     }
@@ -156,7 +184,9 @@ fn section(entry: &Entry<'_>) -> String {
         lines.push(diff_block(&work.diff()));
     }
     lines.extend(entry.plans().filter_map(details::quorum_states).map(quorum_table));
-    lines.extend(brief::warnings(&entry.steps).iter().filter_map(|warning| fact(trs!("Warning"), warning)));
+    lines.extend(
+        brief::warnings(&entry.steps).iter().filter_map(|warning| fact(trs!("Warning"), &lang::sentence(warning))),
+    );
     let unavailable = brief::unavailable(&entry.steps).or_else(|| step.can_interrupt().map(forecast::marked));
     lines.extend(fact(trs!("Unavailable"), &unavailable.unwrap_or_default()));
     lines.extend(fact(trs!("Verification"), step.verification()));

@@ -2,24 +2,8 @@
 
 use std::time::Duration;
 
-use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
-
-use crate::lang;
-pub use crate::lang::{age, bytes};
-
-/// Width in columns.
-pub fn width(text: &str) -> usize {
-    UnicodeWidthStr::width(text)
-}
-
-/// Cuts text to at most `columns`, and ends it with `…` if something is missing.
-pub fn fit(text: &str, columns: usize) -> String {
-    if width(text) <= columns {
-        return text.to_owned();
-    }
-    let end = if columns > 0 { "…" } else { "" };
-    format!("{}{end}", take(text, columns.saturating_sub(1)))
-}
+use crate::lang::{self, take};
+pub use crate::lang::{age, bytes, fit, width};
 
 /// Cuts the middle out of a text that is wider than `columns`. Its end gets the larger part.
 pub fn fit_ends(text: &str, columns: usize) -> String {
@@ -39,18 +23,6 @@ pub fn pad(text: &str, columns: usize) -> String {
 pub fn pad_left(text: &str, columns: usize) -> String {
     let cut = fit(text, columns);
     format!("{}{cut}", " ".repeat(columns.saturating_sub(width(&cut))))
-}
-
-/// Longest start of `text` that fits in `columns`.
-fn take(text: &str, columns: usize) -> &str {
-    let mut used = 0;
-    for (i, c) in text.char_indices() {
-        used += c.width().unwrap_or(0);
-        if used > columns {
-            return &text[..i];
-        }
-    }
-    text
 }
 
 /// Like [`take`], but ends at a space in the last quarter if there is one, so that words stay whole.

@@ -46,7 +46,7 @@ async fn json_calls_add_possible_if_apply_would_run() {
             json!({ "id": "reboot", "possible": true, "why": null }),
             json!({ "id": "recover", "possible": true, "why": null }),
             json!({ "id": "renew", "possible": true, "why": null }),
-            json!({ "id": "repair", "possible": false, "why": "blocked: fix the first finding above" }),
+            json!({ "id": "repair", "possible": false, "why": "blocked: fix the first finding of the check" }),
             json!({ "id": "restore", "possible": false, "why": "not needed: etcd has quorum" }),
             json!({ "id": "rotate", "possible": true, "why": null }),
             json!({ "id": "san", "possible": true, "why": null }),
@@ -69,6 +69,13 @@ async fn json_names_the_blocker_of_apply() {
     let first = &judged.observed.findings[0];
     assert_eq!(first.severity, Severity::Block);
     assert_eq!(actions(&checked)[0], json!({ "id": "add", "possible": false, "why": first.what }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rotation_is_not_offered_while_a_master_is_dead() {
+    let offered = actions(&TestCluster::new("dead-master").look().await);
+    let refusal = json!({ "id": "rotate", "possible": false, "why": "blocked: start or replace master03 first" });
+    assert!(offered.contains(&refusal), "{offered:#?}");
 }
 
 /// Notes at each change of a mark whether its host has the cluster lock.

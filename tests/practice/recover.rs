@@ -131,6 +131,17 @@ async fn a_backup_with_encrypted_secrets_serves_after_the_key_was_rotated() {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "gate"]
+async fn a_secret_whose_key_is_gone_blocks_the_recovery() {
+    let mut outage = cluster();
+    outage.finish(Encrypt(Wanted::Enable)).await;
+    let snapshot = Some(outage.save_here(&outage.snapshot()));
+    delete_shop(&outage);
+    outage.finish(Encrypt(Wanted::Rotate)).await;
+    outage.assert_blocked(Recover(Request { snapshot, ..shop().0 }), "cannot decrypt or decode: secrets/orders").await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "gate"]
 async fn a_killed_recovery_continues_after_each_of_its_changes() {
     for number in 0.. {
         let mut outage = cluster();
@@ -198,6 +209,8 @@ async fn a_changed_object_is_listed_and_replaced_only_after_a_diff_without_its_v
     edit(&outage, SECRET, "/data/password", "bmV3LXZhbHVl");
     outage.objects(|store| store.remove(MAP));
     outage.write_map("new");
+    let own = json!({ "metadata": { "name": "banister-restore-test" } });
+    outage.objects(|store| store.put("/api/v1/namespaces/kube-system/configmaps/banister-restore-test", own, 0, ""));
     assert_eq!(
         differences(&mut outage).await,
         ["Deleted configmaps/web", "Changed secrets/orders", "Added configmaps/new"]

@@ -35,7 +35,8 @@ async fn three_to_five_masters_can_be_reviewed_on_the_screen_and_in_at_most_600_
     let (prepared, steps) = desk.steps().await;
     let cx = &prepared.cx;
     let steps = foresee(&steps, &|_| ()).await;
-    let text = runbook::markdown("Add masters", &cx.cluster, &cx.observed.findings, &steps, &prepared.forecast);
+    let text =
+        runbook::markdown(&runbook::Cover::default(), &cx.cluster, &cx.observed.findings, &steps, &prepared.forecast);
     assert!(text.lines().count() <= 600, "{text}");
     assert_eq!(text.matches("etcdctl member add master04").count(), 1, "{text}");
     assert_eq!(
@@ -67,7 +68,8 @@ fn runbook_with(text: &str, diffs: Vec<FileDiff>) -> String {
     let mut findings = observed(true).findings;
     findings[0].what = text.into();
     findings[0].fix = text.into();
-    runbook::markdown(text, &cluster(), &findings, &steps, &Forecast::default())
+    let cover = runbook::Cover { title: text.into(), notes: vec![text.into()], ..runbook::Cover::default() };
+    runbook::markdown(&cover, &cluster(), &findings, &steps, &Forecast::default())
 }
 
 fn file(path: &str, before: Option<&str>, after: &str) -> FileDiff {
@@ -109,13 +111,23 @@ fn the_runbook_has_only_the_changed_values_of_a_file() {
 fn a_runbook_can_be_attached_as_it_is() {
     let home = tempfile::tempdir().unwrap();
     let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_banister"));
-    command.args(["plan", "practice:kubeadm", "-o", "markdown", "--lang", "en"]).env_clear().env("HOME", home.path());
+    command
+        .args(["plan", "practice:dead-master", "-o", "markdown", "--lang", "en"])
+        .env_clear()
+        .env("HOME", home.path());
     let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
     let steps = text.lines().filter(|line| line.starts_with("### ")).count();
     assert!(text.contains(&format!("It has {steps} steps")), "{text}");
     assert!(
-        text.contains("\n\n| etcd | healthy voters |") && text.contains("| afterwards | 4/4 | 0 | 3 | 1 |\n\n"),
+        text.contains("\n\n| etcd | healthy voters |") && text.contains("| afterwards | 3/3 | 0 | 2 | 1 |\n\n"),
         "{text}"
     );
     assert!(!regex::Regex::new(r"/proc/\d").unwrap().is_match(&text), "{text}");
+    assert!(
+        regex::Regex::new(r"at \d{4}-\d\d-\d\d \d\d:\d\d UTC \*\*from a simulated").unwrap().is_match(&text),
+        "{text}"
+    );
+    for part in ["--powered-off master03", "\n- Approve this only if master03", "'kind: JoinConfiguration'"] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
 }

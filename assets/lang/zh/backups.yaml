@@ -161,3 +161,4 @@
 "Rebuild": "重建"
 "Rebuild a master from a backup": "从备份重建 master"
 "{path} ({size}) matches its checksums, and restores to revision {revision}": "{path}（{size}）校验和一致，可恢复到 revision {revision}"
+"write hours or days, such as 36h or 7d": "填写小时或天数，例如 36h 或 7d"

@@ -1096,7 +1096,7 @@
 "kube-proxy pods": "kube-proxy Pod"
 "network plugin pods": "网络插件 Pod"
 "starting a pod": "启动 Pod"
-"it does not respond": "无响应"
+"banister cannot reach it": "banister 无法访问"
 "no permission": "没有权限"
 "a request failed": "请求失败"
 "still starting": "仍在启动"

@@ -4,6 +4,7 @@ use std::{io::IsTerminal, num::NonZeroUsize, path::PathBuf};
 
 use clap::Args;
 
+use super::time::hours;
 use super::{NoTui, local_path::LocalPath, pace::PaceArgs, unattended::UnattendedArgs};
 use crate::{backups::PublicKey, engine::Risk, inspect::backup::Limits, procedures::BackUp};
 
@@ -87,9 +88,4 @@ impl From<BackupAges> for Limits {
     fn from(ages: BackupAges) -> Self {
         Self { warn: ages.backup_warn, block: ages.backup_block }
     }
-}
-
-fn hours(text: &str) -> Result<u32, String> {
-    let read = |unit, hours| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(hours);
-    read('h', 1).or_else(|| read('d', 24)).ok_or_else(|| "write hours or days, such as 36h or 7d".into())
 }

@@ -19,6 +19,7 @@ mod repair;
 mod restore;
 mod shared;
 mod thresholds;
+mod time;
 mod unattended;
 mod upkeep;
 pub mod usage;

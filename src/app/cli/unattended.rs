@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 
+use super::time::duration;
 use crate::actions::offsite::UploadCommand;
 
 #[derive(Debug, Args)]
@@ -26,10 +27,4 @@ impl UnattendedArgs {
         }
         Ok(self.upload.clone().map(|command| (command, self.upload_timeout)))
     }
-}
-
-fn duration(text: &str) -> Result<Duration, String> {
-    let read = |(unit, seconds): (char, u64)| Some(u64::from(text.strip_suffix(unit)?.parse::<u32>().ok()?) * seconds);
-    let seconds = [('s', 1), ('m', 60), ('h', 3600)].into_iter().find_map(read);
-    seconds.map(Duration::from_secs).ok_or_else(|| tr!("write seconds, minutes or hours, such as 90s, 30m or 2h"))
 }

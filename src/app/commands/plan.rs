@@ -73,7 +73,7 @@ pub async fn print(run: DryRun<'_>, session: &Session, task: &Task, start: Start
         None => rehearsal.as_ref().map_or(Prospect::Completes, |rehearsal| rehearsal.prospect.clone()),
     };
     let Some(prepared) = prepared else {
-        print_runbook(task, &checked, None, console).await;
+        print_runbook(run, session, task, &checked, None, console).await;
         return announce(prospect, blocker, String::new(), console);
     };
     let summary =
@@ -82,7 +82,7 @@ pub async fn print(run: DryRun<'_>, session: &Session, task: &Task, start: Start
         checked.block(blockers.clone());
     }
     let checked = Checked { cluster: prepared.cx.cluster.clone(), ..checked };
-    print_runbook(task, &checked, Some(&prepared), console).await;
+    print_runbook(run, session, task, &checked, Some(&prepared), console).await;
     print_notes(&prepared, console);
     console.say(summary.iter().map(|summary| format!("[plan] {summary}")));
     announce(prospect, blocker, summary.unwrap_or_default(), console)
@@ -123,29 +123,43 @@ fn is_markdown(console: &Console) -> bool {
 }
 
 /// Prints nothing unless the format is Markdown.
-async fn print_runbook(task: &Task, checked: &Checked, prepared: Option<&Prepared>, console: &Console) {
+async fn print_runbook(
+    run: DryRun<'_>,
+    session: &Session,
+    task: &Task,
+    checked: &Checked,
+    prepared: Option<&Prepared>,
+    console: &Console,
+) {
     if is_markdown(console) {
         let Checked { cluster, observed, .. } = checked;
         let headline = || task.goal.headline(cluster, &|node| observed.is_part(cluster, node));
-        let title = prepared.and_then(|prepared| prepared.title.clone()).unwrap_or_else(headline);
+        let cover = runbook::Cover {
+            title: prepared.and_then(|prepared| prepared.title.clone()).unwrap_or_else(headline),
+            time: session.workplace(task).now(),
+            is_simulated: run.hosts.practice(),
+            notes: prepared.map(notes).unwrap_or_default(),
+        };
         let later = prepared.map(|prepared| prepared.forecast.clone()).unwrap_or_default();
         let steps = foresee(prepared.map_or(&[][..], |prepared| &prepared.steps), &|_| ()).await;
-        print_lines(runbook::markdown(&title, cluster, &observed.findings, &steps, &later).lines());
+        print_lines(runbook::markdown(&cover, cluster, &observed.findings, &steps, &later).lines());
     }
 }
 
-fn print_notes(prepared: &Prepared, console: &Console) {
+/// What the operator has to do or know before the run.
+fn notes(prepared: &Prepared) -> Vec<String> {
     let power_off = prepared.must_be_off.iter().map(|host| {
         tr!(
             "Power off {host} before the run. With --no-tui, confirm that with --powered-off {host}.",
             host = host.plain()
         )
     });
-    for text in power_off {
+    power_off.chain(prepared.shared_undo.clone()).collect()
+}
+
+fn print_notes(prepared: &Prepared, console: &Console) {
+    for text in notes(prepared) {
         console.tell(&Record::Note { text: &text }, [format!("[plan] {text}")]);
-    }
-    if let Some(text) = &prepared.shared_undo {
-        console.tell(&Record::Note { text }, [format!("[plan] {text}")]);
     }
     if !prepared.forecast.stages.is_empty() {
         console.tell(&Record::forecast(&prepared.forecast), plain::later_stages("[plan]", &prepared.forecast));

@@ -4,7 +4,7 @@ use super::{Code, View, firewall};
 use crate::{
     cluster::{BinarySource, Node, Role},
     inspect::{HostSeen, Remedy, Severity, host::needed_programs, show::bytes},
-    lang::{self, Lang},
+    lang::sentence,
     remote::{
         Facts, RemoteError,
         etcd::{Member, Membership, Version},
@@ -137,18 +137,6 @@ pub(in crate::inspect) fn unread(error: &RemoteError) -> Code {
         | RemoteError::File(_)
         | RemoteError::Unexpected { .. } => Code::HostUnreadable,
     }
-}
-
-/// Adds a capital letter and a period.
-fn sentence(text: &str) -> String {
-    let mut chars = text.chars();
-    let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
-    let stop = match lang::current() {
-        _ if text.ends_with(['.', '。']) => "",
-        Lang::English => ".",
-        Lang::Chinese => "。",
-    };
-    first + chars.as_str() + stop
 }
 
 fn advice(error: &RemoteError) -> String {

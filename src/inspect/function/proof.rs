@@ -87,7 +87,7 @@ impl Gap {
     /// Its word in JSON, which never changes, and its text for the operator.
     fn names(self) -> (&'static str, &'static str) {
         match self {
-            Self::ApiDown => ("api-down", trs!("it does not respond")),
+            Self::ApiDown => ("api-down", trs!("banister cannot reach it")),
             Self::Forbidden => ("forbidden", trs!("no permission")),
             Self::Unreadable => ("unreadable", trs!("a request failed")),
             Self::Starting => ("starting", trs!("still starting")),

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 use super::{
     columns::{self, GAP},
@@ -14,6 +13,7 @@ use super::{
 use crate::{
     cluster::{Voters, file::FileErrors},
     inspect::{Checked, Finding, Severity, backup::age},
+    lang,
     remote::clean,
 };
 
@@ -136,9 +136,9 @@ pub fn table(rows: &[Row], width: usize) -> Vec<String> {
     let mut cells = vec![head.map(String::from).to_vec()];
     cells.extend(rows.iter().map(Row::cells));
     let last = head.len() - 1;
-    let used: usize = (0..last).map(|at| GAP + cells.iter().map(|row| row[at].width()).max().unwrap_or(0)).sum();
+    let used: usize = (0..last).map(|at| GAP + cells.iter().map(|row| lang::width(&row[at])).max().unwrap_or(0)).sum();
     for row in &mut cells {
-        row[last] = shortened(&row[last], width.saturating_sub(used).max(NARROWEST_FINDING));
+        row[last] = lang::fit(&row[last], width.saturating_sub(used).max(NARROWEST_FINDING));
     }
     // This table has no heading, so it is not indented.
     let mut lines: Vec<String> =
@@ -147,16 +147,4 @@ pub fn table(rows: &[Row], width: usize) -> Vec<String> {
         lines.extend([String::new(), tr!("Run `banister check CLUSTER` for the details and the fixes.")]);
     }
     lines
-}
-
-fn shortened(text: &str, width: usize) -> String {
-    if text.width() <= width {
-        return text.to_owned();
-    }
-    let mut used = 0;
-    let fits = |c: &char| {
-        used += c.width().unwrap_or(0);
-        used < width
-    };
-    text.chars().take_while(fits).chain(['…']).collect()
 }

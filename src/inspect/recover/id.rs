@@ -59,10 +59,11 @@ impl Id {
         Self { namespace: String::new(), resource: resource.into(), name: name.into() }
     }
 
-    /// banister's own test pod counts too, because each run deletes it on purpose.
+    /// banister's own test objects and its record of restarts count too, because it deletes them on purpose.
     pub(super) fn is_transient(&self) -> bool {
-        TRANSIENT.contains(&self.resource.as_str())
-            || (self.namespace == "kube-system" && self.name.starts_with("banister-canary"))
+        let is_own = self.name.starts_with("banister-canary")
+            || (self.resource == "configmaps" && ["banister-restore-test", "banister-restarts"].contains(&&*self.name));
+        TRANSIENT.contains(&self.resource.as_str()) || (self.namespace == "kube-system" && is_own)
     }
 
     pub fn is_namespace(&self) -> bool {

@@ -20,7 +20,9 @@ pub(super) fn verdict(now: &Situation) -> Verdict {
     match (now.observed.findings.iter().find(|finding| blocks(finding, &record)), record.open_rotation()) {
         (Some(finding), _) => Verdict::Blocked(Box::new(finding.clone())),
         (None, Some(_)) => Verdict::Recommended { note: tr!("a rotation is in progress"), next },
-        (None, None) => Verdict::Possible { note: tr!("new keys, for example after a leak"), next },
+        (None, None) => {
+            now.blocked_by_dead().unwrap_or(Verdict::Possible { note: tr!("new keys, for example after a leak"), next })
+        }
     }
 }
 

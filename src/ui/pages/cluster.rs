@@ -55,6 +55,9 @@ pub fn fill<'m>(model: &'m Model, sheet: &mut Sheet<'m>) {
     sheet.is_in_menu = menu::selected(model, &items).is_some();
     if model.list.is_none() {
         sheet.caption = menu::add_groups(model, &items, &mut sheet.foot);
+        if items.is_empty() {
+            sheet.foot.prose(trs!("No action is possible now. Press : to see why, or r to check again."), Tone::Plain);
+        }
     } else {
         menu::add(model, &mut sheet.foot);
     }

@@ -149,7 +149,9 @@ fn add_loading(run: &Run, lines: &mut Lines) {
 
 /// Adds what weakens security or cannot be undone, above everything else.
 fn add_warnings(run: &Run, lines: &mut Lines) {
-    let open: Vec<_> = run.steps.iter().filter(|step| !step.is_done()).collect();
+    // An estimate does not know yet whether a minor step, such as the deletion of old backups, has anything to do.
+    let counts = |step: &&StepRow| !step.is_done() && (run.is_planned() || step.risk() > Risk::Reversible);
+    let open: Vec<_> = run.steps.iter().filter(counts).collect();
     for warning in brief::warnings(&open) {
         lines.marked(span("!", Tone::Warn), 2, &warning, Tone::Warn);
     }

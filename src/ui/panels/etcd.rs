@@ -242,6 +242,15 @@ impl Column {
     }
 }
 
+/// Width of the revision column.
+const REVISION: usize = 10;
+
+/// A restore makes the revision longer than its column. The last digits are those that move.
+fn revision(number: i64) -> String {
+    let digits = number.to_string();
+    if digits.len() > REVISION { format!("…{}", &digits[digits.len() + 1 - REVISION..]) } else { digits }
+}
+
 /// Index of the history column.
 const HISTORY: usize = 8;
 
@@ -255,7 +264,7 @@ fn columns(width: usize) -> Vec<Column> {
         column(trs!("lag"), 5, true),
         column(trs!("latency"), 8, true),
         column(trs!("version"), 7, true),
-        column(trs!("revision"), 10, true),
+        column(trs!("revision"), REVISION, true),
         column(trs!("db size"), 9, true),
     ];
     let taken = |all: &[Column]| 2 + all.iter().map(|c| c.width + 1).sum::<usize>();
@@ -285,7 +294,7 @@ fn member_row(etcd: &Etcd, membership: &Membership, member: &Member, columns: &[
         (or_dash(lag.map(|lag| lag.to_string())), lag_tone),
         (or_dash(status.map(|s| text::latency(s.latency))), Tone::Plain),
         (or_dash(status.map(|s| clean::line(&s.version))), Tone::Plain),
-        (or_dash(status.map(|s| s.revision.to_string())), Tone::Plain),
+        (or_dash(status.map(|s| revision(s.revision))), Tone::Plain),
         (or_dash(status.map(|s| text::bytes(u64::try_from(s.db_size).unwrap_or(0)))), Tone::Plain),
         (answers(etcd, member.id, columns.get(HISTORY).map_or(0, |c| c.width)), Tone::Active),
     ];
