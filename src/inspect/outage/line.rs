@@ -101,7 +101,13 @@ impl LogLine {
     pub fn in_failed_unit(journal: &str) -> Option<Self> {
         let lines: Vec<_> = journal.lines().filter_map(JournalLine::parse).collect();
         let runs: Vec<_> = lines.split(is_start).collect();
-        let run = runs.iter().rev().find(|run| run.iter().any(has_failed)).or(runs.last())?;
+        let failed = runs.iter().rev().filter(|run| run.iter().any(has_failed));
+        // journald drops messages when a crash loop writes too many, so only some of its processes have their fatal line.
+        let fatal = failed.clone().take_while(|run| run.iter().any(has_exited_fatally));
+        if let Some(line) = fatal.filter_map(|run| of_program(run)).find(|line| line.is_fatal) {
+            return Some(line);
+        }
+        let run = failed.chain(runs.last()).next()?;
         let own = of_program(run);
         if own.as_ref().is_some_and(|line| line.is_fatal) {
             return own;
@@ -167,6 +173,13 @@ fn without_operation(text: &str) -> &str {
 pub(super) fn has_failed(line: &JournalLine<'_>) -> bool {
     // The second is that of systemd 219 (CentOS 7).
     line.is_systemd && ["Failed with result", "entered failed state"].iter().any(|end| line.message.contains(end))
+}
+
+/// systemd's words for the exit code with which klog ends a process after a fatal line.
+pub(super) const FATAL_EXIT: &str = "code=exited, status=255/";
+
+fn has_exited_fatally(line: &JournalLine<'_>) -> bool {
+    line.is_systemd && line.message.contains(FATAL_EXIT)
 }
 
 fn is_start(line: &JournalLine<'_>) -> bool {

@@ -180,18 +180,16 @@ impl Search<'_> {
         self.cluster.masters.all().filter_map(|node| self.observed.host(&node.name))
     }
 
-    /// Whether the API no longer hears from the kubelet of this host.
-    fn is_silent(&self) -> bool {
+    /// The state of each Node that has the name or the address of this host.
+    pub fn readiness(&self) -> impl Iterator<Item = &Ready> {
         let name = self.cluster.node_name(self.node);
-        let nodes = self.observed.nodes.iter().flat_map(|seen| &seen.nodes);
-        nodes.filter(|node| node.superseded_by.is_none()).any(|node| {
-            (node.name == name || node.has_address(self.node.address)) && matches!(node.ready, Ready::Unknown(_))
-        })
+        let nodes = self.observed.nodes.iter().flat_map(|seen| &seen.nodes).filter(|node| node.superseded_by.is_none());
+        nodes.filter(move |node| node.name == name || node.has_address(self.node.address)).map(|node| &node.ready)
     }
 
     /// The last errors of an etcd whose member is not healthy, and of a kubelet that no longer reports to the API.
     async fn complaints(&self, outages: &[Outage]) -> BTreeMap<Program, LogLine> {
-        let is_silent = self.is_silent();
+        let is_silent = self.readiness().any(|ready| matches!(ready, Ready::Unknown(_)));
         let is_unhealthy = self.observed.member(self.cluster, self.node).is_some_and(|member| !member.healthy());
         let mut complaints = BTreeMap::new();
         for (program, is_ill) in [(Program::Etcd, is_unhealthy), (Program::Kubelet, is_silent)] {

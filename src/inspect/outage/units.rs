@@ -2,22 +2,28 @@
 
 use serde_json::Value;
 
-use super::{LogLine, Outage, Part, State, read::Search};
+use super::{LogLine, Outage, Part, State, line::FATAL_EXIT, read::Search};
 use crate::{
     cluster::Role,
     formats::yaml,
-    inspect::{Component, Components, Runs},
+    inspect::{Component, Components, Ready, Runs},
     remote::{UnitState, script::processes::Program},
 };
 
-/// Old versions print the stacks of all goroutines after a fatal error, and kubelet writes many lines without the API.
+/// kubelet writes many lines without the API.
 const JOURNAL: u32 = 1500;
+
+/// Old versions print the stacks of all goroutines after a fatal error, which can take 7,000 lines for each crash.
+const BEYOND_STACKS: u32 = 20_000;
 
 /// Enough for the last errors of a process that runs.
 const RECENT: u32 = 200;
 
 /// Seconds for which a process that systemd has restarted can still be on its way to the same error.
 const JUST_STARTED: i64 = 5;
+
+/// The same for a kubelet whose Node is not Ready. It opens its port before it starts its container manager.
+const STILL_STARTING: i64 = 30;
 
 /// Each runtime with its unit, and a word in the path of its socket. docker has its own containerd, so it comes first.
 const RUNTIMES: [(Program, &str, &str); 3] = [
@@ -46,7 +52,7 @@ impl Search<'_> {
             return self.unit(Program::Kubelet, name).await;
         }
         // One that ends at once has a process for a part of the time.
-        if kubelet.is_listening() && self.age(kubelet).is_none_or(|age| age > JUST_STARTED) {
+        if !self.is_starting(kubelet) {
             return None;
         }
         let outage = self.running_unit(kubelet, name, State::NotReady).await;
@@ -116,20 +122,35 @@ impl Search<'_> {
             State::NotReady => LogLine::in_running_unit(&self.journal(name, RECENT).await),
             // The errors in the journal of a unit that was stopped are not the reason.
             State::Unit(word) if word != "failed" => None,
-            _ => LogLine::in_failed_unit(&self.journal(name, JOURNAL).await),
+            _ => self.reason_to_fail(name).await,
         };
         Some(Outage { part: Part::Program(program), runs: Runs::Unit(name.to_owned()), state, line })
     }
 
     pub(super) async fn running_unit(&self, component: &Component, name: &str, state: State) -> Outage {
         let unit = self.host().unit(name).await.unwrap_or_default();
-        let is_new = !component.is_listening() || self.age(component).is_some_and(|age| age <= JUST_STARTED);
-        let (state, line) = if is_new && (unit.restarts > 0 || unit.main_pid == 0) {
-            (State::Crashing, LogLine::in_failed_unit(&self.journal(name, JOURNAL).await))
+        let (state, line) = if self.is_starting(component) && (unit.restarts > 0 || unit.main_pid == 0) {
+            (State::Crashing, self.reason_to_fail(name).await)
         } else {
             (state, LogLine::in_running_unit(&self.journal(name, RECENT).await))
         };
         Outage { part: Part::Program(component.program), runs: component.runs.clone(), state, line }
+    }
+
+    async fn reason_to_fail(&self, name: &str) -> Option<LogLine> {
+        let journal = self.journal(name, JOURNAL).await;
+        let line = LogLine::in_failed_unit(&journal);
+        let has_stacks = journal.contains("]: goroutine ") || journal.contains(FATAL_EXIT);
+        if has_stacks && !line.as_ref().is_some_and(|line| line.is_fatal) {
+            return LogLine::in_failed_unit(&self.journal(name, BEYOND_STACKS).await).or(line);
+        }
+        line
+    }
+
+    fn is_starting(&self, component: &Component) -> bool {
+        let is_unready = component.program == Program::Kubelet && self.readiness().any(|ready| *ready != Ready::Yes);
+        let limit = if is_unready { STILL_STARTING } else { JUST_STARTED };
+        !component.is_listening() || self.age(component).is_some_and(|age| age <= limit)
     }
 
     pub(super) async fn kubelet_journal(&self) -> &str {

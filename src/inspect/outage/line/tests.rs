@@ -179,3 +179,23 @@ fn an_error_with_several_lines_is_quoted() {
     let log = "E0108 01:27:21.412915 1 run.go:72] \"command failed\" err=<\n    unknown \"labels\"\n    in --node-labels\n >\n";
     assert_eq!(LogLine::in_container(log).unwrap().text, "unknown \"labels\" in --node-labels");
 }
+
+#[test]
+fn a_fatal_line_that_journald_has_dropped_comes_from_an_earlier_crash_of_the_same_kind() {
+    let run = |last: &str, status: &str| {
+        let lines = [
+            "systemd[1]: Started kubelet.service.".to_owned(),
+            format!("kubelet[7]: {last}"),
+            format!("systemd[1]: kubelet.service: Main process exited, code=exited, status={status}"),
+            "systemd[1]: kubelet.service: Failed with result 'exit-code'.".to_owned(),
+        ];
+        lines.map(|line| format!("2027-01-10T12:21:25+0000 master01 {line}\n")).concat()
+    };
+    let first =
+        run("F0110 12:21:24.601036 7 kubelet.go:1347] could not restore state from checkpoint", "255/EXCEPTION");
+    for (status, expected) in [("255/EXCEPTION", "checkpoint"), ("1/FAILURE", "oom score")] {
+        let journal = first.clone() + &run("E0110 12:21:30.601036 7 oom.go:40] failed to apply oom score", status);
+        let line = LogLine::in_failed_unit(&journal).unwrap();
+        assert!(line.text.contains(expected), "{line:?}");
+    }
+}
