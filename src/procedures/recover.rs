@@ -196,7 +196,7 @@ impl Procedure for Recover {
 
     fn headline(&self, _: &Cluster, _: &dyn Fn(&Node) -> bool) -> String {
         match self.0.whole_namespace() {
-            Some(name) => tr!("Recover what was deleted in the namespace {name}", name = clean::line(name)),
+            Some(name) => tr!("Recover objects in {name}", name = clean::line(name)),
             None if self.0.objects.is_empty() => self.profile().title.into(),
             None => tr!("Recover {objects}", objects = some_of(&self.0.objects)),
         }

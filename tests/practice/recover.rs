@@ -206,7 +206,10 @@ async fn a_changed_object_is_listed_and_replaced_only_after_a_diff_without_its_v
     let mut outage = cluster();
     outage.finish(BackUp::default()).await;
     assert_eq!(differences(&mut outage).await, [""; 0]);
-    edit(&outage, SECRET, "/data/password", "bmV3LXZhbHVl");
+    // The name of the added key does not reveal that its value is secret.
+    let mut secret = get(&outage, SECRET);
+    secret["data"] = json!({ "password": "bmV3LXZhbHVl", "note": "bmV3LXZhbHVl" });
+    outage.objects(|store| store.put(SECRET, secret, 0, ""));
     outage.objects(|store| store.remove(MAP));
     outage.write_map("new");
     let own = json!({ "metadata": { "name": "banister-restore-test" } });

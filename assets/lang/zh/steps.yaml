@@ -1321,7 +1321,7 @@
 "Pick it under “{title}”, or name it after `banister recover`.": "请在“{title}”中选择，或在 `banister recover` 之后指定。"
 "nothing is selected for recovery": "尚未选择要找回的对象"
 "lists what was deleted or changed": "列出被删除或变更的对象"
-"Recover what was deleted in the namespace {name}": "找回命名空间 {name} 中已删除的对象"
+"Recover objects in {name}": "找回命名空间 {name} 中已删除的对象"
 "Recover {objects}": "找回 {objects}"
 "the data in the volumes, and the objects of aggregated APIs, which etcd does not store": "卷中的数据，以及 etcd 不存储的聚合 API 对象"
 "deleting the objects again could destroy their data, so use kubectl for that": "再次删除这些对象可能销毁其数据，如有需要请用 kubectl 删除"
