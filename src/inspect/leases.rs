@@ -37,7 +37,7 @@ pub struct Lease {
     revision: Option<i64>,
 }
 
-fn path(namespace: &str) -> String {
+pub(super) fn path(namespace: &str) -> String {
     format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases")
 }
 

@@ -251,3 +251,14 @@ async fn a_pod_is_found_between_two_kills_but_not_for_old_restarts_or_after_one_
     outage.desk.rest().await;
     assert_eq!(of_function(&outage).await, []);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_ready_node_whose_kubelet_has_stopped_reporting_is_not_verified() {
+    let mut outage = cluster("kubeadm");
+    let is_verified = |observed: Arc<Observed>| observed.proof.verified().any(|test| test == Test::Nodes);
+    assert!(is_verified(Box::pin(outage.session().check()).await.observed));
+    outage.desk.practice.with(|world| world.kube.silent_kubelets.insert(HostName::new(NODE)));
+    outage.desk.host(NODE, |host| host.clock.advance(30));
+    let observed = Box::pin(outage.session().check()).await.observed;
+    assert!(observed.proof.is_settling() && !is_verified(observed.clone()), "{:?}", observed.proof);
+}

@@ -7,7 +7,7 @@ use crate::{
     cluster::{HostName, Node, Role},
     inspect::{
         Checked, Code, Component, Finding, HINDRANCES, HostSeen, Modified, Runs, Subject,
-        needs::NeededFile,
+        needs::{Damage, NeededFile},
         outage::{Cause, Outage, Part, State},
     },
     remote::{Program, etcd::Member},
@@ -213,7 +213,8 @@ impl Host<'_> {
     /// Whether a process may have started after its file became faulty. An older one still has the right content in memory.
     fn has_loaded(&self, program: Program, file: &Replacement) -> bool {
         let running = self.seen.components.get(program).filter(|one| one.is_running());
-        let faulty = self.needed(program, file).filter(|old| old.damage.is_none() && self.is_faulty(&file.path));
+        let can_be_loaded = |old: &&NeededFile| matches!(old.damage, None | Some(Damage::OtherNode(_)));
+        let faulty = self.needed(program, file).filter(can_be_loaded).filter(|_| self.is_faulty(&file.path));
         let both = running.zip(faulty.and_then(NeededFile::existing));
         both.is_some_and(|(component, old)| self.seen.modified_since_start(old, component) != Modified::Yes)
     }

@@ -1,4 +1,4 @@
-//! Tests the conditions of the Nodes.
+//! Tests the conditions of the Nodes, and whether their kubelets still report.
 
 use std::path::PathBuf;
 
@@ -7,10 +7,13 @@ use futures::future::join_all;
 use super::{
     Gap, Test,
     proof::Tested,
-    scene::{Scene, quote},
+    scene::{Scene, quote, time},
 };
 use crate::{
-    inspect::{Code, Finding, NodeSeen, Ready, Severity, Subject},
+    inspect::{
+        Code, Finding, NodeSeen, Ready, Severity, Subject,
+        leases::{self, OF_NODES},
+    },
     lang::{bytes, listed, some_of},
     remote::{Program, script::disk_usage::DiskUsage},
 };
@@ -21,6 +24,9 @@ const WATCHED: [&str; 5] =
 
 /// The conditions that keep new pods off a node. Add-ons define further ones, for which `True` can be good.
 const CONDITIONS: [&str; 4] = ["NetworkUnavailable", "DiskPressure", "MemoryPressure", "PIDPressure"];
+
+/// The least number of seconds after which a heartbeat is late.
+const LATE: i64 = 20;
 
 pub(super) async fn check(scene: &Scene<'_>) -> Tested {
     let (ready, others): (Vec<_>, Vec<_>) = scene.nodes().partition(|node| node.ready == Ready::Yes);
@@ -36,11 +42,27 @@ pub(super) async fn check(scene: &Scene<'_>) -> Tested {
         );
         return Tested::of(Test::Nodes, [Finding { code: Code::NoNodeReady, ..finding }]);
     }
-    let conditions = join_all(CONDITIONS.map(|kind| with_condition(scene, &ready, kind))).await.into_iter().flatten();
-    let mut tested = Tested::of(Test::Nodes, with_shared_address(scene, &ready).into_iter().chain(conditions));
+    let conditions = join_all(CONDITIONS.map(|kind| with_condition(scene, &ready, kind)));
+    let (conditions, is_late) = tokio::join!(conditions, has_late_heartbeat(scene));
+    let findings = with_shared_address(scene, &ready).into_iter().chain(conditions.into_iter().flatten());
+    let mut tested = Tested::of(Test::Nodes, findings).with_gap(Test::Nodes, is_late.then_some(Gap::Starting));
     // Each of those has its own finding.
     tested.proof.failed.extend((!others.is_empty()).then_some(Test::Nodes));
     tested
+}
+
+/// Whether a kubelet has missed a renewal of its Lease. Its Node stays Ready for up to a minute, which proves nothing then.
+async fn has_late_heartbeat(scene: &Scene<'_>) -> bool {
+    let Ok(leases) = scene.sample(&format!("{}?", leases::path(OF_NODES))).await else { return false };
+    leases.items.iter().any(|lease| {
+        let (node, spec) = (lease["metadata"]["name"].as_str().unwrap_or_default(), &lease["spec"]);
+        // kubelet renews it after a quarter of its duration.
+        let limit = (spec["leaseDurationSeconds"].as_i64().unwrap_or(0) / 2).max(LATE);
+        // The time is from the clock of its host, so that must have been read.
+        time(&spec["renewTime"]).is_some_and(|renewed| {
+            scene.seen(node).is_some() && scene.age_on(node, renewed) > limit && scene.is_up(node)
+        })
+    })
 }
 
 async fn with_condition(scene: &Scene<'_>, ready: &[&NodeSeen], kind: &str) -> Option<Finding> {

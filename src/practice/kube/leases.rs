@@ -92,7 +92,7 @@ pub(super) fn of_nodes(world: &mut World, etcd: u64) -> Vec<Value> {
             Some(_) if is_restored => reached_by(world, &host) == Some(etcd),
             is_registered => is_registered == Some(true),
         };
-        lease(world, etcd, &name, &host, is_alive)
+        lease(world, etcd, &name, &host, is_alive && !world.kube.silent_kubelets.contains(&host))
     };
     nodes.into_iter().filter_map(of_node).collect()
 }

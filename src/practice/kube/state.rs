@@ -50,6 +50,8 @@ pub struct Kube {
     pub unready: BTreeSet<HostName>,
     /// The programs whose processes run, but fail to take their Lease.
     pub without_leader: BTreeSet<String>,
+    /// Hosts whose kubelet has just stopped renewing its Lease, so that its Node is still Ready.
+    pub silent_kubelets: BTreeSet<HostName>,
     /// The error with which a host fails to create the sandbox of banister's test pod.
     pub sandbox_errors: BTreeMap<HostName, String>,
     /// The users for whom an access review fails. It succeeds for all others.

@@ -108,9 +108,11 @@ damage_manifest() {
   if [[ $1 == wrong-* ]]; then sleep 20; else sleep 2; fi
 }
 
-# Gives kubelet's kubeconfig a different CA, and a certificate from it.
+# Gives kubelet's kubeconfig a different CA, and a certificate from it. A second argument names another Node.
 replace_kubelet_ca() {
-  openssl req -new -key "$STATE/other.key" -subj "/O=system:nodes/CN=system:node:$(hostname)" |
+  local node
+  node=${2:-$(flag_of kubelet hostname-override)}
+  openssl req -new -key "$STATE/other.key" -subj "/O=system:nodes/CN=system:node:${node:-$(hostname)}" |
     openssl x509 -req -CA "$STATE/other.crt" -CAkey "$STATE/other.key" -days 300 -extfile <(echo extendedKeyUsage=clientAuth) -out "$STATE/new"
   sed -i -E -e "s|certificate-authority(-data)?:.*|certificate-authority-data: $(base64 -w0 "$STATE/other.crt")|" \
     -e "s|client-certificate(-data)?:.*|client-certificate-data: $(base64 -w0 "$STATE/new")|" \
@@ -177,6 +179,7 @@ cause() {
       systemctl restart --no-block "${2##*/}" && sleep 15 && echo no-such-flag
       ;;
     foreign-kubelet) replace_kubelet_ca "$(flag_of kubelet kubeconfig)" >&2 && echo '\bCA\b' ;;
+    foreign-node) replace_kubelet_ca "$(flag_of kubelet kubeconfig)" stranger >&2 && echo 'different Node, stranger' ;;
     wrong-etcd) damage_manifest "$@" && echo 2378 ;;
     stop) systemctl stop "$2" && echo "$2.service is (inactive|failed)" ;;
     mask)
@@ -227,7 +230,12 @@ cause() {
       # Its Node becomes NotReady only after the controller-manager's grace period.
       sleep 55 && echo HTTPS_PROXY
       ;;
-    break-checkpoint | removed-flag | disable-cri | wrong-socket | unmounted-policy | lose-*) change_setting "$@" ;;
+    break-checkpoint)
+      change_setting "$@"
+      # kubelet reads this file late in its start.
+      timeout 60 sh -c 'while systemctl show kubelet -p NRestarts | grep -qx NRestarts=0; do sleep 1; done'
+      ;;
+    removed-flag | disable-cri | wrong-socket | unmounted-policy | lose-*) change_setting "$@" ;;
     drop-endpoint) damage_file "$@" && echo "$2.*api.example.com" ;;
     *) damage_file "$@" && echo "$2" ;;
   esac

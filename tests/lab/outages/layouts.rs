@@ -28,7 +28,7 @@ impl Outage {
 const EVERYWHERE: [Outage; 6] = [
     OfOneMaster("break-checkpoint:/var/lib/kubelet/cpu_manager_state"),
     OfOneMaster("foreign-kubelet:kubelet"),
-    OfOneMaster("delete-binding:system:kube-scheduler"),
+    OfOneMaster("foreign-node:kubelet"),
     OfAllMasters("firewall", hindrances::only_ssh_is_admitted),
     OfAllMasters("quota", hindrances::etcd_has_a_quota),
     OfAllMasters("split", split::each_master_is_restored_alone),
@@ -55,6 +55,7 @@ fn meet(layout: &str, own: &[&'static str]) {
     }
 }
 
+/// Its scheduler has the administrator's credentials, so a deleted binding is no outage there.
 #[test]
 #[ignore = "on request"]
 fn on_a_hand_built_cluster() {
@@ -84,6 +85,7 @@ fn on_kubespray() {
             "no-anonymous:/etc/kubernetes/manifests/kube-apiserver.yaml",
             "unmounted-policy:/etc/kubernetes/manifests/kube-apiserver.yaml",
             "copy-manifest:/etc/kubernetes/manifests/kube-scheduler.yaml",
+            "delete-binding:system:kube-scheduler",
         ],
     );
 }
@@ -98,6 +100,7 @@ fn on_kubeasz() {
             "lose-config:/var/lib/kubelet/config.yaml",
             "disable-cri:/etc/containerd/config.toml",
             "wrong-unit:/etc/systemd/system/kube-apiserver.service",
+            "delete-binding:system:kube-scheduler",
         ],
     );
 }

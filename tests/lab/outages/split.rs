@@ -65,17 +65,19 @@ pub(super) fn each_master_is_restored_alone(bench: &Bench) {
     run(bench, "repair", &[]).with_code(4).saying("etcd.split");
     bench.desk.run(&["backup"], &bench.lab.cluster_file()).with_code(4).saying("3 separate clusters");
 
+    let keys = "own_etcdctl get --prefix --keys-only /registry/configmaps/default/split-";
+    let kept = call(bench, chosen, &format!("{keys} | sed -n 's|.*/|configmap/|p'"));
     run(bench, "restore", &["--snapshot", &source]).with_code(0).saying("ends the split");
     for master in &bench.lab.masters {
         let host = &master.name;
-        let markers = call(bench, host, "k get configmap -o name | grep split-");
-        assert_eq!(markers.trim(), format!("configmap/split-{chosen}"), "{host}");
+        assert_eq!(call(bench, host, "k get configmap -o name | sed -n /split-/p"), kept, "{host}");
+        assert_eq!(call(bench, host, "own_etcdctl get --print-value-only /split").trim(), format!("only-on-{chosen}"));
         call(bench, host, &format!("grep -qa only-on-{host} $DATA/member.before-*/snap/db"));
         let members = call(bench, host, "own_etcdctl member list");
         assert!(members.lines().count() == 3 && !members.contains("localhost"), "{members}");
         assert_eq!(bench.judge(host, PATIENCE), "");
     }
-    call(bench, chosen, &format!("k delete configmap split-{chosen}"));
+    call(bench, chosen, "k delete --ignore-not-found configmap split-master0{1,2,3} && own_etcdctl del /split");
     on_all_masters(bench, |_| "rm -r $DATA/member.before-*".into());
     wait_for("a check without blockers", PATIENCE, || {
         let ran = bench.desk.run(&["check"], &bench.lab.cluster_file());

@@ -59,12 +59,13 @@ start_with_restored_data() {
   fi
 }
 
-# write_marker NAME
+# write_marker NAME: writes through the API, which can lead to any side, and then into the local member.
 write_marker() {
-  until k create configmap "split-$1" --from-literal "side=only-on-$1"; do
+  until k create configmap "split-$1" --from-literal "through=$1"; do
     ((SECONDS < 120)) || return
     sleep 1
   done
+  own_etcdctl put /split "only-on-$1"
 }
 
 # use_other_ca NODE
